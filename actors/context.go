@@ -57,6 +57,18 @@ func (c *Context) Broadcast(event string, data any) error {
 	return c.turn.Broadcast(event, data)
 }
 
+// LastEventID returns the id of the newest message before this call. All messages of earlier calls
+// are included, and none of this call. So it is the place in the room's order of what the storage
+// contained when the call began: a client that gets this state with the id applies only the messages
+// with a higher seq. After the end of the call it returns "".
+func (c *Context) LastEventID() string {
+	at, err := c.turn.Newest()
+	if err != nil {
+		return ""
+	}
+	return at.String()
+}
+
 // Erase removes messages from the history of the room, by their ids. Nobody is sent them any more.
 // All who listen, and all who come back, get the message "erased" with data {"ids":[…]}, so that
 // pages can remove them, too. On disk, the text stays until newer messages replace it. If the room
@@ -68,7 +80,7 @@ func (c *Context) Erase(ids ...string) error {
 	return c.turn.Erase(ids)
 }
 
-// EraseAll removes all messages that the room has sent, as Erase does. The data of "erased" is then
+// EraseAll removes all messages from before this call, as Erase does. The data of "erased" is then
 // {"through":ID}, with the id of the newest of them.
 func (c *Context) EraseAll() error { return c.turn.Erase(nil) }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -108,4 +110,35 @@ func TestHistoryBounds(t *testing.T) {
 		}
 	}, actors.Kind{Name: "old", New: func() any { return struct{}{} }, HistoryAge: 150 * time.Second},
 		actors.Kind{Name: "large", New: func() any { return struct{}{} }, HistoryBytes: 3 * len(`{"timestamp":0}`)})
+}
+
+// TestCallsSeeMessagesThatAreNotCommitted holds the commit of two messages back. The next call has
+// to count them: they are before its LastEventID, and EraseAll erases them.
+func TestCallsSeeMessagesThatAreNotCommitted(t *testing.T) {
+	var s script
+	g := newGate()
+	b := open(t, &faulty{Store: memory(t, 10), commit: g.pass}, with(kind(&s)))
+	ids := make(chan string, 2)
+	var calls sync.WaitGroup
+	call := func(do func(*actors.Context) error) string {
+		calls.Go(func() {
+			s.do(b, "a", func(c *actors.Context) error {
+				err := do(c)
+				ids <- c.LastEventID()
+				return err
+			})
+		})
+		return <-ids
+	}
+	first := call(func(c *actors.Context) error { return errors.Join(c.Broadcast("say", 1), c.Broadcast("say", 2)) })
+	second := call((*actors.Context).EraseAll)
+	close(g.opened)
+	calls.Wait()
+	if !strings.HasSuffix(first, "-0") || !strings.HasSuffix(second, "-2") {
+		t.Errorf("the calls began at %s and %s, want the seqs 0 and 2", first, second)
+	}
+	history, err := b.History(ctx(t), test("a"))
+	if want := fmt.Sprintf(`{"through":%q}`, second); err != nil || len(history) != 1 || string(history[0].Data) != want {
+		t.Errorf("the history is %+v, %v; want only %s", history, err, want)
+	}
 }

@@ -31,7 +31,10 @@ func (t *Turn) Erase(ids []string) error {
 		return err
 	}
 	defer t.mu.Unlock()
-	newest := t.run.awake.last.Load()
+	newest, err := t.newest()
+	if err != nil {
+		return err
+	}
 	told := map[string]any{"ids": ids}
 	if len(ids) == 0 {
 		t.forgetErased(newest.Seq + 1)

@@ -67,7 +67,8 @@ type runner struct {
 	log          *slog.Logger
 	ctx          context.Context // ends with the room
 	end          context.CancelFunc
-	done         func(ended) // passes a result to the room's actor
+	done         func(ended)                              // passes a result to the room's actor
+	askNewest    func(answer chan<- persistence.Position) // asks the room's actor for its newest message
 
 	late sync.Once // logs the first use of a turn after its call
 
@@ -120,6 +121,7 @@ func newRunner(r *room, s *persistence.Storage, alarm persistence.Alarm) (run *r
 		tellsOutside: r.cfg.Event != nil && !r.kind.Private, subscribers: r.subscribers,
 		log: r.cfg.Logger.With("room", r.key.Name, "kind", r.key.Kind), ctx: ctx, end: cancel,
 		done: func(e ended) { r.post(func() { r.taskEnded(e) }) }, storage: s, alarm: alarm,
+		askNewest: func(answer chan<- persistence.Position) { r.post(func() { answer <- r.newest() }) },
 	}, nil
 }
 

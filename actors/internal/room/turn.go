@@ -140,6 +140,28 @@ func (t *Turn) Logger() *slog.Logger { return t.run.log }
 // Listeners returns how many streams are on the room, at all nodes.
 func (t *Turn) Listeners() int { return int(t.run.awake.streams.Load()) }
 
+// Newest returns the position of the newest message before this turn.
+func (t *Turn) Newest() (persistence.Position, error) {
+	if err := t.enter(); err != nil {
+		return persistence.Position{}, err
+	}
+	defer t.mu.Unlock()
+	return t.newest()
+}
+
+// newest asks the room's actor, which numbers the messages. The actor gets the question after the
+// results of all earlier calls, so their messages count even if they are not committed yet.
+func (t *Turn) newest() (persistence.Position, error) {
+	answer := make(chan persistence.Position, 1)
+	t.run.askNewest(answer)
+	select {
+	case at := <-answer:
+		return at, nil
+	case <-t.run.ctx.Done():
+		return persistence.Position{}, ErrTurnOver
+	}
+}
+
 // HasStream reports whether a stream is on the room.
 func (t *Turn) HasStream(node string, id uint64) bool { return t.run.subscribers.has(node, id) }
 
