@@ -21,6 +21,11 @@ func behaviourOf(v any) (b room.Behaviour) {
 	if s, ok := v.(Starter); ok {
 		b.Start = func(t *room.Turn) error { return roomError(s.Start(contextOf(t))) }
 	}
+	if c, ok := v.(BeforeConnecter); ok {
+		b.BeforeConnect = func(t *room.Turn, s *room.Subscriber) error {
+			return roomError(c.BeforeConnect(contextOf(t), toldOf(s)))
+		}
+	}
 	if c, ok := v.(Connecter); ok {
 		b.Connect = func(t *room.Turn, s *room.Subscriber) error { return roomError(c.Connect(contextOf(t), toldOf(s))) }
 	}

@@ -68,6 +68,8 @@ func nameRequest(m *rpc.Request) {
 		name(&p.Retry)
 	} else if c := m.GetCall(); c != nil && c.Key == "" {
 		name(&c.Retry)
+	} else if a := m.GetAdmit(); a != nil {
+		name(&a.Retry)
 	}
 }
 

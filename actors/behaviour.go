@@ -36,13 +36,24 @@ type Starter interface {
 	Start(ctx *Context) error
 }
 
+// BeforeConnecter is a behaviour that decides who may read the room. BeforeConnect is called before
+// a stream gets anything, also when its client reconnects. If it returns an error of Refuse, this is
+// the answer to the client's request, and an EventSource does not connect again. After any other
+// error the client is told to try again.
+//
+// It is also called, without Subscriber.Client, before a client gets the room's history or the list
+// of its subscribers over HTTP. A stream does not always follow, so count streams in Connect.
+type BeforeConnecter interface {
+	BeforeConnect(ctx *Context, s Subscriber) error
+}
+
 // Connecter is a behaviour that is told when a stream opens: once for each stream, even if the room
 // moves or its node dies, and also if Connect returns an error. Context.SendToStream sends
 // something to this stream alone.
 //
-// The stream is open by then. If the error is one of Refuse, the stream is closed: its last event
-// is "refused", with data {"room","error","message"}, and an EventSource does not connect again for
-// an hour.
+// If the error is one of Refuse, the stream is closed: its last event is "refused", with data
+// {"room","error","message"}, and an EventSource does not connect again for an hour. The stream has
+// got the room's history by then. To keep messages from a client, refuse it in BeforeConnect.
 type Connecter interface {
 	Connect(ctx *Context, s Subscriber) error
 }

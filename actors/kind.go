@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ type Kind struct {
 	Name string // 1 to MaxKindLen of the characters that room names may have; not DefaultKind
 
 	// New returns the behaviour of a room: a value with any of the methods Start, Fetch, Publish,
-	// Connect, Disconnect, Update, Alarm and ResumeWork. Usually it is a pointer:
+	// BeforeConnect, Connect, Disconnect, Update, Alarm and ResumeWork. Usually it is a pointer:
 	//
 	//	New: func() any { return new(Counter) }
 	//
@@ -43,9 +44,9 @@ type Kind struct {
 	behaviour reflect.Type // type of what New returns; set by validate
 }
 
-// hasAlarms reports whether the kind's rooms have alarms.
-func (k *Kind) hasAlarms() bool {
-	return k.behaviour != nil && k.behaviour.Implements(reflect.TypeFor[Alarmer]())
+// implements reports whether the kind's behaviour implements the interface T.
+func implements[T any](k *Kind) bool {
+	return k != nil && k.behaviour != nil && k.behaviour.Implements(reflect.TypeFor[T]())
 }
 
 const (
@@ -116,6 +117,7 @@ func ParseKind(name string) error {
 var behaviourMethods = []reflect.Type{
 	reflect.TypeFor[Starter](), reflect.TypeFor[Connecter](), reflect.TypeFor[Disconnecter](), reflect.TypeFor[Publisher](),
 	reflect.TypeFor[Updater](), reflect.TypeFor[Alarmer](), reflect.TypeFor[Fetcher](), reflect.TypeFor[WorkResumer](),
+	reflect.TypeFor[BeforeConnecter](),
 }
 
 // inspect calls New to see which methods the behaviour has. It returns an error for a method that
@@ -180,6 +182,9 @@ func warnOfNames(log *slog.Logger, k *Kind) {
 		right := signature("", want.Method(0).Type, 0)
 		for i := range k.behaviour.NumMethod() {
 			m := k.behaviour.Method(i)
+			if slices.ContainsFunc(behaviourMethods, func(t reflect.Type) bool { return t.Method(0).Name == m.Name }) {
+				continue // Disconnect is no misspelt Connect
+			}
 			if strings.Contains(strings.ToLower(m.Name), strings.ToLower(name)) && signature("", m.Type, 1) == right {
 				log.Warn("rooms do not call this method: did you mean the other name?", "kind", k.Name, "method", m.Name, "called", name)
 			}

@@ -96,6 +96,7 @@ func (*wakesUp) Alarm(*actors.Context) error                                    
 func (*saysLittle) Update(*actors.Context) any                                    { return nil }
 func (*forgetsNames) ResumeWork(*actors.Context) error                            { return nil }
 func (*looksOn) OnConnect(*actors.Context, actors.Subscriber) error               { return nil }
+func (*looksOn) Disconnect(*actors.Context, actors.Subscriber) error              { return nil }
 
 // TestSimilarNames checks that a method is logged if only its name differs from one that rooms
 // call, and that helper methods are not.

@@ -33,7 +33,7 @@ func (s *System) roomKinds() map[string]*room.Kind {
 	all := make(map[string]*room.Kind, len(s.kinds))
 	for name, k := range s.kinds {
 		all[name] = &room.Kind{
-			Name: name, Private: k.Private, Unnamed: k.Unnamed, Alarms: k.hasAlarms(), Update: k.Update,
+			Name: name, Private: k.Private, Unnamed: k.Unnamed, Alarms: implements[Alarmer](k), Update: k.Update,
 			Keep: s.keep(name), Storage: k.Storage, Limit: k.Limit, New: func() room.Behaviour { return behaviourOf(k.New()) },
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // doorkeeper gives a number to each stream, and refuses the client mallory.
@@ -118,6 +119,42 @@ func TestSendToOthers(t *testing.T) {
 		}
 		if first.Name != "all" {
 			t.Errorf("%s was sent %s, want the event for all", name, first.Name)
+		}
+	}
+}
+
+// guestList lets only the user anna read the room "a". It fails for the client "unlucky".
+type guestList struct{}
+
+// BeforeConnect implements actors.BeforeConnecter.
+func (guestList) BeforeConnect(c *actors.Context, s actors.Subscriber) error {
+	if s.Client == "unlucky" {
+		return errors.New("the list is lost")
+	}
+	if c.Name() == "a" && s.User != "anna" {
+		return errNotInvited
+	}
+	return nil
+}
+
+var errNotInvited = actors.Refuse(http.StatusForbidden, "not_invited", "You are not on the list.")
+
+// TestBeforeConnect checks at each node that there is a stream only if all its rooms agree.
+func TestBeforeConnect(t *testing.T) {
+	f := newKindFleet(t, kind(guestList{}), "n1", "n2", "n3")
+	for name, b := range f.nodes {
+		for _, c := range []struct {
+			user, client string
+			want         error
+		}{{"anna", "", nil}, {"ben", "anna", errNotInvited}, {"anna", "unlucky", actors.ErrFailed}} {
+			req := actors.SubscribeRequest{Rooms: []persistence.RoomKey{test("open"), test("a")}, User: c.user, Client: c.client}
+			stream, err := definitely(func() (*actors.Subscription, error) { return b.Subscribe(ctx(t), req) })
+			if err == nil {
+				stream.Cancel()
+			}
+			if !sameError(err, c.want) {
+				t.Errorf("user %q, client %q at %s: %v, want %v", c.user, c.client, name, err, c.want)
+			}
 		}
 	}
 }

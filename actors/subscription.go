@@ -2,11 +2,14 @@ package actors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/room"
+	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -15,8 +18,8 @@ import (
 type Subscription struct{ stream *hub.Waiting }
 
 // Subscribe prepares a stream. If its rooms have to wake up first, it waits for them until ctx
-// ends; then the error is ErrUnavailable. Once the stream has ended or was cancelled, req.Closed is
-// called.
+// ends; then the error is ErrUnavailable. If the BeforeConnect of a room refuses the stream, the
+// error is its *Refusal. Once the stream has ended or was cancelled, req.Closed is called.
 func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscription, error) {
 	if s.draining.Load() {
 		return nil, ErrDraining
@@ -44,11 +47,35 @@ func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscrip
 	if req.Only {
 		stream.Only = room.OfUser(req.User)
 	}
+	for _, key := range req.Rooms {
+		if err := s.admit(ctx, key, hub.Listener{ID: stream.ID, Client: req.Client, User: req.User}); err != nil {
+			return nil, err
+		}
+	}
 	waiting, err := s.hubs.Subscribe(ctx, &stream)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return &Subscription{waiting}, nil
+}
+
+// Admit returns an error if the room's BeforeConnect does not let this user read the room. Call it
+// before you show a client what History or Subscribers return. Subscribe does so by itself.
+func (s *System) Admit(ctx context.Context, room persistence.RoomKey, user string) error {
+	return s.admit(ctx, room, hub.Listener{ID: s.streamIDs.Add(1), User: user})
+}
+
+func (s *System) admit(ctx context.Context, room persistence.RoomKey, who hub.Listener) error {
+	if !implements[BeforeConnecter](s.kinds[room.Kind]) {
+		return nil
+	}
+	who.Since = time.Now().UnixMilli()
+	m := &rpc.Admit{Subscriber: rpc.SubscriberOf(&hub.Person{Listener: who, Node: s.cfg.Node})}
+	_, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(room), Kind: &rpc.Request_Admit{Admit: m}})
+	if errors.Is(err, rpc.ErrBadCall) { // the owner runs an older release, until it is updated
+		return ErrUnavailable
+	}
+	return publicError(err)
 }
 
 // Attach gives the stream its connection, which belongs to the stream from now on. The stream sends

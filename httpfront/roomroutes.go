@@ -64,6 +64,9 @@ func (s *Server) history(rq *request) error {
 		return err
 	}
 	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
+		if err := s.admit(ctx, rq, room); err != nil {
+			return err
+		}
 		records, err := s.rooms.History(ctx, room)
 		if err != nil {
 			return err
@@ -71,6 +74,25 @@ func (s *Server) history(rq *request) error {
 		rq.answerJSON(appendHistory(nil, room, records))
 		return nil
 	}, accessSubscribe)
+}
+
+// admitter has a method that a Rooms may have in addition, as an actors.System does.
+type admitter interface {
+	// Admit returns an error if the room's own code does not let the user read the room.
+	Admit(ctx context.Context, room persistence.RoomKey, user string) error
+}
+
+// admit asks the room's own code whether the client may see what a stream would show it.
+func (s *Server) admit(ctx context.Context, rq *request, room persistence.RoomKey) error {
+	rooms, ok := s.rooms.(admitter)
+	if !ok {
+		return nil
+	}
+	user := ""
+	if rq.claims != nil {
+		user = rq.claims.Subject
+	}
+	return rooms.Admit(ctx, room, user)
 }
 
 func appendHistory(dst []byte, room persistence.RoomKey, records []persistence.Record) []byte {
@@ -162,6 +184,9 @@ func (s *Server) subscribers(rq *request) error {
 		return err
 	}
 	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
+		if err := s.admit(ctx, rq, room); err != nil {
+			return err
+		}
 		list, total, err := s.rooms.Subscribers(ctx, room)
 		if err != nil {
 			return err

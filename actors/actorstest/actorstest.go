@@ -204,7 +204,7 @@ type Stream struct {
 const maxUnread = 10_000
 
 // Connect opens a stream for the client with this id, which may be empty. The stream gets only new
-// messages.
+// messages. If the room's BeforeConnect refuses it, its only event is "refused" with the code.
 func (r *Room) Connect(client string) *Stream {
 	r.Node.t.Helper()
 	return r.connect(actors.SubscribeRequest{Client: client, Live: true})
@@ -219,13 +219,18 @@ func (r *Room) Replay() *Stream {
 func (r *Room) connect(req actors.SubscribeRequest) *Stream {
 	r.Node.t.Helper()
 	req.Rooms, req.Greeting = []persistence.RoomKey{r.Key}, []byte(":\n")
-	sub, err := r.Node.Subscribe(context.Background(), req)
-	if err != nil {
-		r.Node.t.Fatalf("connect to %v: %v", r.Key, err)
-	}
 	here, there := net.Pipe()
 	r.Node.streams = append(r.Node.streams, here)
 	s := &Stream{conn: here, events: make(chan string, maxUnread)}
+	sub, err := r.Node.Subscribe(context.Background(), req)
+	if no, ok := errors.AsType[*actors.Refusal](err); ok {
+		s.events <- "refused " + no.Code
+		close(s.events)
+		return s
+	}
+	if err != nil {
+		r.Node.t.Fatalf("connect to %v: %v", r.Key, err)
+	}
 	go s.read()
 	sub.Attach(there, nil)
 	return s

@@ -100,6 +100,28 @@ type Subscriber struct {
 	Data []byte // that the code keeps with the stream; nil for none
 }
 
+// beforeConnect asks the room's code whether a client may read the room.
+func (r *room) beforeConnect(m message, a *rpc.Admit) {
+	q := &request{waiters: []waiter{{answer: m.from}}, entry: retryEntry(a.Retry, r.now())}
+	if r.run.has.BeforeConnect == nil { // the node that asks has another program, as during an update
+		q.fail(rpc.ErrUnavailable)
+		return
+	}
+	if r.repeated(q, func(*persistence.KeyEntry) *rpc.Answer { return new(rpc.Answer) }) {
+		return
+	}
+	if err := r.admit(q); err != nil {
+		q.fail(err)
+		return
+	}
+	s := &Subscriber{Person: a.Subscriber.Person()}
+	r.submit(&task{
+		name: "before connect", again: m, request: q,
+		call:  func(t *Turn) error { return t.call(func() error { return t.run.behaviour.BeforeConnect(t, s) }) },
+		after: (*room).requestDone,
+	})
+}
+
 // connectTask tells the room's code that a stream has opened. The stream counts as announced even
 // if the code fails, so that the code is not called for it again and again. If the code refuses the
 // stream, it is closed.

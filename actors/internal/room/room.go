@@ -228,6 +228,9 @@ func (r *room) handleRequest(m message, asked *rpc.Request) {
 	case *rpc.Request_Call:
 		r.fetch(m, k.Call)
 		return
+	case *rpc.Request_Admit:
+		r.beforeConnect(m, k.Admit)
+		return
 	case *rpc.Request_Create:
 		r.create(m)
 		return

@@ -30,14 +30,15 @@ type Kind struct {
 // Behaviour is the code of a room. Functions that it does not have are nil. Calls of one room never
 // overlap.
 type Behaviour struct {
-	Start      func(*Turn) error
-	Fetch      func(*Turn, http.ResponseWriter, *http.Request) error
-	Publish    func(*Turn, *Message) error
-	Connect    func(*Turn, *Subscriber) error
-	Disconnect func(*Turn, *Subscriber) error
-	Update     func(*Turn) (any, error)
-	Alarm      func(t *Turn, name string, at time.Time, retries int) error
-	Resume     func(t *Turn, work string) error
+	Start         func(*Turn) error
+	Fetch         func(*Turn, http.ResponseWriter, *http.Request) error
+	Publish       func(*Turn, *Message) error
+	BeforeConnect func(*Turn, *Subscriber) error
+	Connect       func(*Turn, *Subscriber) error
+	Disconnect    func(*Turn, *Subscriber) error
+	Update        func(*Turn) (any, error)
+	Alarm         func(t *Turn, name string, at time.Time, retries int) error
+	Resume        func(t *Turn, work string) error
 }
 
 // Message is what a client publishes, as the room's code sees it.

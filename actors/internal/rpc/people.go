@@ -12,8 +12,10 @@ func SubscribersOf(people []hub.Person) []*Subscriber { return convert(people, S
 
 // People returns who is behind streams.
 func People(list []*Subscriber) []hub.Person {
-	return convert(list, func(p **Subscriber) hub.Person {
-		m := *p
-		return hub.Person{Listener: hub.Listener{ID: m.Id, Client: m.Client, User: m.User, Since: m.Since}, Node: m.Node}
-	})
+	return convert(list, func(m **Subscriber) hub.Person { return (*m).Person() })
+}
+
+// Person returns who is behind a stream.
+func (m *Subscriber) Person() hub.Person {
+	return hub.Person{Listener: hub.Listener{ID: m.GetId(), Client: m.GetClient(), User: m.GetUser(), Since: m.GetSince()}, Node: m.GetNode()}
 }

@@ -156,7 +156,7 @@ func (x Presence_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Presence_Change.Descriptor instead.
 func (Presence_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{30, 0}
+	return file_rpc_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type Request struct {
@@ -172,6 +172,7 @@ type Request struct {
 	//	*Request_Subscribers
 	//	*Request_Disconnect
 	//	*Request_Find
+	//	*Request_Admit
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -293,6 +294,15 @@ func (x *Request) GetFind() *FindRoom {
 	return nil
 }
 
+func (x *Request) GetAdmit() *Admit {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Admit); ok {
+			return x.Admit
+		}
+	}
+	return nil
+}
+
 type isRequest_Kind interface {
 	isRequest_Kind()
 }
@@ -329,6 +339,10 @@ type Request_Find struct {
 	Find *FindRoom `protobuf:"bytes,9,opt,name=find,oneof"` // asks the node, and no room
 }
 
+type Request_Admit struct {
+	Admit *Admit `protobuf:"bytes,10,opt,name=admit,oneof"`
+}
+
 func (*Request_Publish) isRequest_Kind() {}
 
 func (*Request_Call) isRequest_Kind() {}
@@ -344,6 +358,8 @@ func (*Request_Subscribers) isRequest_Kind() {}
 func (*Request_Disconnect) isRequest_Kind() {}
 
 func (*Request_Find) isRequest_Kind() {}
+
+func (*Request_Admit) isRequest_Kind() {}
 
 type Answer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1048,6 +1064,59 @@ func (x *Field) GetValue() string {
 	return ""
 }
 
+// Admit asks the room's code whether a client may read the room.
+type Admit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subscriber    *Subscriber            `protobuf:"bytes,1,opt,name=subscriber" json:"subscriber,omitempty"`
+	Retry         []byte                 `protobuf:"bytes,2,opt,name=retry" json:"retry,omitempty"` // as in Publish
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Admit) Reset() {
+	*x = Admit{}
+	mi := &file_rpc_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Admit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Admit) ProtoMessage() {}
+
+func (x *Admit) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Admit.ProtoReflect.Descriptor instead.
+func (*Admit) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Admit) GetSubscriber() *Subscriber {
+	if x != nil {
+		return x.Subscriber
+	}
+	return nil
+}
+
+func (x *Admit) GetRetry() []byte {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
+}
+
 // CreateRoom asks that the room be on disk, so that it is found by its object id.
 type CreateRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1057,7 +1126,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_rpc_proto_msgTypes[8]
+	mi := &file_rpc_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1138,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[8]
+	mi := &file_rpc_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1151,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{8}
+	return file_rpc_proto_rawDescGZIP(), []int{9}
 }
 
 // FindRoom asks a node for the room with an object id.
@@ -1096,7 +1165,7 @@ type FindRoom struct {
 
 func (x *FindRoom) Reset() {
 	*x = FindRoom{}
-	mi := &file_rpc_proto_msgTypes[9]
+	mi := &file_rpc_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1177,7 @@ func (x *FindRoom) String() string {
 func (*FindRoom) ProtoMessage() {}
 
 func (x *FindRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[9]
+	mi := &file_rpc_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1190,7 @@ func (x *FindRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoom.ProtoReflect.Descriptor instead.
 func (*FindRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{9}
+	return file_rpc_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FindRoom) GetKind() string {
@@ -1147,7 +1216,7 @@ type FoundRoom struct {
 
 func (x *FoundRoom) Reset() {
 	*x = FoundRoom{}
-	mi := &file_rpc_proto_msgTypes[10]
+	mi := &file_rpc_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1159,7 +1228,7 @@ func (x *FoundRoom) String() string {
 func (*FoundRoom) ProtoMessage() {}
 
 func (x *FoundRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[10]
+	mi := &file_rpc_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1172,7 +1241,7 @@ func (x *FoundRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRoom.ProtoReflect.Descriptor instead.
 func (*FoundRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{10}
+	return file_rpc_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FoundRoom) GetRoom() *RoomKey {
@@ -1190,7 +1259,7 @@ type DescribeRoom struct {
 
 func (x *DescribeRoom) Reset() {
 	*x = DescribeRoom{}
-	mi := &file_rpc_proto_msgTypes[11]
+	mi := &file_rpc_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1202,7 +1271,7 @@ func (x *DescribeRoom) String() string {
 func (*DescribeRoom) ProtoMessage() {}
 
 func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[11]
+	mi := &file_rpc_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1215,7 +1284,7 @@ func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRoom.ProtoReflect.Descriptor instead.
 func (*DescribeRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{11}
+	return file_rpc_proto_rawDescGZIP(), []int{12}
 }
 
 type Description struct {
@@ -1236,7 +1305,7 @@ type Description struct {
 
 func (x *Description) Reset() {
 	*x = Description{}
-	mi := &file_rpc_proto_msgTypes[12]
+	mi := &file_rpc_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1248,7 +1317,7 @@ func (x *Description) String() string {
 func (*Description) ProtoMessage() {}
 
 func (x *Description) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[12]
+	mi := &file_rpc_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1261,7 +1330,7 @@ func (x *Description) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Description.ProtoReflect.Descriptor instead.
 func (*Description) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{12}
+	return file_rpc_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Description) GetOwner() string {
@@ -1342,7 +1411,7 @@ type ReadHistory struct {
 
 func (x *ReadHistory) Reset() {
 	*x = ReadHistory{}
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1423,7 @@ func (x *ReadHistory) String() string {
 func (*ReadHistory) ProtoMessage() {}
 
 func (x *ReadHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1436,7 @@ func (x *ReadHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistory.ProtoReflect.Descriptor instead.
 func (*ReadHistory) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{13}
+	return file_rpc_proto_rawDescGZIP(), []int{14}
 }
 
 type History struct {
@@ -1379,7 +1448,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1391,7 +1460,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1404,7 +1473,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{14}
+	return file_rpc_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *History) GetRecords() []*Record {
@@ -1422,7 +1491,7 @@ type ListSubscribers struct {
 
 func (x *ListSubscribers) Reset() {
 	*x = ListSubscribers{}
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +1503,7 @@ func (x *ListSubscribers) String() string {
 func (*ListSubscribers) ProtoMessage() {}
 
 func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +1516,7 @@ func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscribers.ProtoReflect.Descriptor instead.
 func (*ListSubscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{15}
+	return file_rpc_proto_rawDescGZIP(), []int{16}
 }
 
 type Subscribers struct {
@@ -1460,7 +1529,7 @@ type Subscribers struct {
 
 func (x *Subscribers) Reset() {
 	*x = Subscribers{}
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1472,7 +1541,7 @@ func (x *Subscribers) String() string {
 func (*Subscribers) ProtoMessage() {}
 
 func (x *Subscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1485,7 +1554,7 @@ func (x *Subscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribers.ProtoReflect.Descriptor instead.
 func (*Subscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{16}
+	return file_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Subscribers) GetSubscribers() []*Subscriber {
@@ -1512,7 +1581,7 @@ type Disconnect struct {
 
 func (x *Disconnect) Reset() {
 	*x = Disconnect{}
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1524,7 +1593,7 @@ func (x *Disconnect) String() string {
 func (*Disconnect) ProtoMessage() {}
 
 func (x *Disconnect) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1537,7 +1606,7 @@ func (x *Disconnect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnect.ProtoReflect.Descriptor instead.
 func (*Disconnect) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{17}
+	return file_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Disconnect) GetClient() string {
@@ -1556,7 +1625,7 @@ type Disconnected struct {
 
 func (x *Disconnected) Reset() {
 	*x = Disconnected{}
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1568,7 +1637,7 @@ func (x *Disconnected) String() string {
 func (*Disconnected) ProtoMessage() {}
 
 func (x *Disconnected) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1581,7 +1650,7 @@ func (x *Disconnected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnected.ProtoReflect.Descriptor instead.
 func (*Disconnected) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{18}
+	return file_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Disconnected) GetStreams() int64 {
@@ -1606,7 +1675,7 @@ type FromHub struct {
 
 func (x *FromHub) Reset() {
 	*x = FromHub{}
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1687,7 @@ func (x *FromHub) String() string {
 func (*FromHub) ProtoMessage() {}
 
 func (x *FromHub) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1700,7 @@ func (x *FromHub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromHub.ProtoReflect.Descriptor instead.
 func (*FromHub) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{19}
+	return file_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FromHub) GetRoom() *RoomKey {
@@ -1710,7 +1779,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1791,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1804,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{20}
+	return file_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Attach) GetHave() *Position {
@@ -1767,7 +1836,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1779,7 +1848,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1792,7 +1861,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{21}
+	return file_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 // StreamChanges tells which streams came and went at the node.
@@ -1809,7 +1878,7 @@ type StreamChanges struct {
 
 func (x *StreamChanges) Reset() {
 	*x = StreamChanges{}
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1890,7 @@ func (x *StreamChanges) String() string {
 func (*StreamChanges) ProtoMessage() {}
 
 func (x *StreamChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1903,7 @@ func (x *StreamChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamChanges.ProtoReflect.Descriptor instead.
 func (*StreamChanges) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{22}
+	return file_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StreamChanges) GetJoins() []*Subscriber {
@@ -1891,7 +1960,7 @@ type FromOwner struct {
 
 func (x *FromOwner) Reset() {
 	*x = FromOwner{}
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +1972,7 @@ func (x *FromOwner) String() string {
 func (*FromOwner) ProtoMessage() {}
 
 func (x *FromOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +1985,7 @@ func (x *FromOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromOwner.ProtoReflect.Descriptor instead.
 func (*FromOwner) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{23}
+	return file_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FromOwner) GetRoom() *RoomKey {
@@ -2055,7 +2124,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2067,7 +2136,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2080,7 +2149,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{24}
+	return file_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Attached) GetLineage() []*Span {
@@ -2128,7 +2197,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2209,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2222,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{25}
+	return file_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Messages) GetRecords() []*Record {
@@ -2174,7 +2243,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2186,7 +2255,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2199,7 +2268,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{26}
+	return file_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Erase) GetThrough() uint64 {
@@ -2228,7 +2297,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2309,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2322,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{27}
+	return file_rpc_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Aside) GetEvent() string {
@@ -2291,7 +2360,7 @@ type CloseStreams struct {
 
 func (x *CloseStreams) Reset() {
 	*x = CloseStreams{}
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2303,7 +2372,7 @@ func (x *CloseStreams) String() string {
 func (*CloseStreams) ProtoMessage() {}
 
 func (x *CloseStreams) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2316,7 +2385,7 @@ func (x *CloseStreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreams.ProtoReflect.Descriptor instead.
 func (*CloseStreams) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{28}
+	return file_rpc_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CloseStreams) GetTo() *Recipients {
@@ -2368,7 +2437,7 @@ type Recipients struct {
 
 func (x *Recipients) Reset() {
 	*x = Recipients{}
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2380,7 +2449,7 @@ func (x *Recipients) String() string {
 func (*Recipients) ProtoMessage() {}
 
 func (x *Recipients) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2393,7 +2462,7 @@ func (x *Recipients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recipients.ProtoReflect.Descriptor instead.
 func (*Recipients) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{29}
+	return file_rpc_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Recipients) GetClient() string {
@@ -2444,7 +2513,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2525,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2538,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{30}
+	return file_rpc_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Presence) GetChange() Presence_Change {
@@ -2509,7 +2578,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2521,7 +2590,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2534,7 +2603,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{31}
+	return file_rpc_proto_rawDescGZIP(), []int{32}
 }
 
 type ToReplica struct {
@@ -2553,7 +2622,7 @@ type ToReplica struct {
 
 func (x *ToReplica) Reset() {
 	*x = ToReplica{}
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2634,7 @@ func (x *ToReplica) String() string {
 func (*ToReplica) ProtoMessage() {}
 
 func (x *ToReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2647,7 @@ func (x *ToReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToReplica.ProtoReflect.Descriptor instead.
 func (*ToReplica) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{32}
+	return file_rpc_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ToReplica) GetKind() isToReplica_Kind {
@@ -2693,7 +2762,7 @@ type Replicate struct {
 
 func (x *Replicate) Reset() {
 	*x = Replicate{}
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2774,7 @@ func (x *Replicate) String() string {
 func (*Replicate) ProtoMessage() {}
 
 func (x *Replicate) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2787,7 @@ func (x *Replicate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replicate.ProtoReflect.Descriptor instead.
 func (*Replicate) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{33}
+	return file_rpc_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Replicate) GetRoom() *RoomKey {
@@ -2938,7 +3007,7 @@ type Ballot struct {
 
 func (x *Ballot) Reset() {
 	*x = Ballot{}
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3019,7 @@ func (x *Ballot) String() string {
 func (*Ballot) ProtoMessage() {}
 
 func (x *Ballot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3032,7 @@ func (x *Ballot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ballot.ProtoReflect.Descriptor instead.
 func (*Ballot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{34}
+	return file_rpc_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Ballot) GetEpoch() uint64 {
@@ -3002,7 +3071,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3014,7 +3083,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3027,7 +3096,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{35}
+	return file_rpc_proto_rawDescGZIP(), []int{36}
 }
 
 type Promise struct {
@@ -3047,7 +3116,7 @@ type Promise struct {
 
 func (x *Promise) Reset() {
 	*x = Promise{}
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3059,7 +3128,7 @@ func (x *Promise) String() string {
 func (*Promise) ProtoMessage() {}
 
 func (x *Promise) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3072,7 +3141,7 @@ func (x *Promise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promise.ProtoReflect.Descriptor instead.
 func (*Promise) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{36}
+	return file_rpc_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Promise) GetLife() uint64 {
@@ -3148,7 +3217,7 @@ type Refuse struct {
 
 func (x *Refuse) Reset() {
 	*x = Refuse{}
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3160,7 +3229,7 @@ func (x *Refuse) String() string {
 func (*Refuse) ProtoMessage() {}
 
 func (x *Refuse) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3173,7 +3242,7 @@ func (x *Refuse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refuse.ProtoReflect.Descriptor instead.
 func (*Refuse) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{37}
+	return file_rpc_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Refuse) GetPromised() uint64 {
@@ -3200,7 +3269,7 @@ type Fetch struct {
 
 func (x *Fetch) Reset() {
 	*x = Fetch{}
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3281,7 @@ func (x *Fetch) String() string {
 func (*Fetch) ProtoMessage() {}
 
 func (x *Fetch) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3294,7 @@ func (x *Fetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetch.ProtoReflect.Descriptor instead.
 func (*Fetch) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{38}
+	return file_rpc_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Fetch) GetAccepted() uint64 {
@@ -3255,7 +3324,7 @@ type Fetched struct {
 
 func (x *Fetched) Reset() {
 	*x = Fetched{}
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3336,7 @@ func (x *Fetched) String() string {
 func (*Fetched) ProtoMessage() {}
 
 func (x *Fetched) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3349,7 @@ func (x *Fetched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetched.ProtoReflect.Descriptor instead.
 func (*Fetched) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{39}
+	return file_rpc_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Fetched) GetAccepted() uint64 {
@@ -3331,7 +3400,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3343,7 +3412,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3356,7 +3425,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{40}
+	return file_rpc_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Sync) GetBirth() uint64 {
@@ -3404,7 +3473,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3485,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3498,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{41}
+	return file_rpc_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Append) GetFirst() uint64 {
@@ -3456,7 +3525,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3468,7 +3537,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3481,7 +3550,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{42}
+	return file_rpc_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Ack) GetLife() uint64 {
@@ -3509,7 +3578,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3590,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,7 +3603,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{43}
+	return file_rpc_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Behind) GetLife() uint64 {
@@ -3567,7 +3636,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3579,7 +3648,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3592,7 +3661,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{44}
+	return file_rpc_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Check) GetRound() uint64 {
@@ -3612,7 +3681,7 @@ type Checked struct {
 
 func (x *Checked) Reset() {
 	*x = Checked{}
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3693,7 @@ func (x *Checked) String() string {
 func (*Checked) ProtoMessage() {}
 
 func (x *Checked) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3637,7 +3706,7 @@ func (x *Checked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checked.ProtoReflect.Descriptor instead.
 func (*Checked) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{45}
+	return file_rpc_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Checked) GetLife() uint64 {
@@ -3667,7 +3736,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3748,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3761,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{46}
+	return file_rpc_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Transfer) GetAccepted() uint64 {
@@ -3741,7 +3810,7 @@ type Adopt struct {
 
 func (x *Adopt) Reset() {
 	*x = Adopt{}
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3753,7 +3822,7 @@ func (x *Adopt) String() string {
 func (*Adopt) ProtoMessage() {}
 
 func (x *Adopt) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3766,7 +3835,7 @@ func (x *Adopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopt.ProtoReflect.Descriptor instead.
 func (*Adopt) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{47}
+	return file_rpc_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Adopt) GetRing() uint64 {
@@ -3793,7 +3862,7 @@ type Adopted struct {
 
 func (x *Adopted) Reset() {
 	*x = Adopted{}
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3805,7 +3874,7 @@ func (x *Adopted) String() string {
 func (*Adopted) ProtoMessage() {}
 
 func (x *Adopted) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3818,7 +3887,7 @@ func (x *Adopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopted.ProtoReflect.Descriptor instead.
 func (*Adopted) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{48}
+	return file_rpc_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Adopted) GetRing() uint64 {
@@ -3850,7 +3919,7 @@ type Pull struct {
 
 func (x *Pull) Reset() {
 	*x = Pull{}
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3862,7 +3931,7 @@ func (x *Pull) String() string {
 func (*Pull) ProtoMessage() {}
 
 func (x *Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3875,7 +3944,7 @@ func (x *Pull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pull.ProtoReflect.Descriptor instead.
 func (*Pull) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{49}
+	return file_rpc_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Pull) GetRing() uint64 {
@@ -3933,7 +4002,7 @@ type Pulled struct {
 
 func (x *Pulled) Reset() {
 	*x = Pulled{}
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3945,7 +4014,7 @@ func (x *Pulled) String() string {
 func (*Pulled) ProtoMessage() {}
 
 func (x *Pulled) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3958,7 +4027,7 @@ func (x *Pulled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pulled.ProtoReflect.Descriptor instead.
 func (*Pulled) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{50}
+	return file_rpc_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Pulled) GetRing() uint64 {
@@ -4007,7 +4076,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4019,7 +4088,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4032,7 +4101,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{51}
+	return file_rpc_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Contact) GetHears() bool {
@@ -4066,7 +4135,7 @@ type RoomKey struct {
 
 func (x *RoomKey) Reset() {
 	*x = RoomKey{}
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4078,7 +4147,7 @@ func (x *RoomKey) String() string {
 func (*RoomKey) ProtoMessage() {}
 
 func (x *RoomKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4160,7 @@ func (x *RoomKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomKey.ProtoReflect.Descriptor instead.
 func (*RoomKey) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{52}
+	return file_rpc_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RoomKey) GetKind() string {
@@ -4118,7 +4187,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4130,7 +4199,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4143,7 +4212,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{53}
+	return file_rpc_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Position) GetEpoch() uint64 {
@@ -4170,7 +4239,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4182,7 +4251,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4195,7 +4264,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{54}
+	return file_rpc_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Span) GetEpoch() uint64 {
@@ -4225,7 +4294,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4306,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4319,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{55}
+	return file_rpc_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Subscriber) GetId() uint64 {
@@ -4301,7 +4370,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4313,7 +4382,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4326,7 +4395,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{56}
+	return file_rpc_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Record) GetEpoch() uint64 {
@@ -4375,7 +4444,7 @@ type Turn struct {
 
 func (x *Turn) Reset() {
 	*x = Turn{}
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4456,7 @@ func (x *Turn) String() string {
 func (*Turn) ProtoMessage() {}
 
 func (x *Turn) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4469,7 @@ func (x *Turn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turn.ProtoReflect.Descriptor instead.
 func (*Turn) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{57}
+	return file_rpc_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Turn) GetRecords() []*Record {
@@ -4440,7 +4509,7 @@ type KeyEntry struct {
 
 func (x *KeyEntry) Reset() {
 	*x = KeyEntry{}
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4452,7 +4521,7 @@ func (x *KeyEntry) String() string {
 func (*KeyEntry) ProtoMessage() {}
 
 func (x *KeyEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4465,7 +4534,7 @@ func (x *KeyEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyEntry.ProtoReflect.Descriptor instead.
 func (*KeyEntry) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{58}
+	return file_rpc_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *KeyEntry) GetSlot() uint32 {
@@ -4536,7 +4605,7 @@ type StorageChange struct {
 
 func (x *StorageChange) Reset() {
 	*x = StorageChange{}
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4548,7 +4617,7 @@ func (x *StorageChange) String() string {
 func (*StorageChange) ProtoMessage() {}
 
 func (x *StorageChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4561,7 +4630,7 @@ func (x *StorageChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageChange.ProtoReflect.Descriptor instead.
 func (*StorageChange) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{59}
+	return file_rpc_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *StorageChange) GetClear() bool {
@@ -4602,7 +4671,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4614,7 +4683,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4627,7 +4696,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{60}
+	return file_rpc_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Item) GetKey() string {
@@ -4654,7 +4723,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4666,7 +4735,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4679,7 +4748,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{61}
+	return file_rpc_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Alarm) GetAt() int64 {
@@ -4714,7 +4783,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4795,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4808,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{62}
+	return file_rpc_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Snapshot) GetTurn() uint64 {
@@ -4821,7 +4890,7 @@ type Items struct {
 
 func (x *Items) Reset() {
 	*x = Items{}
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4833,7 +4902,7 @@ func (x *Items) String() string {
 func (*Items) ProtoMessage() {}
 
 func (x *Items) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4846,7 +4915,7 @@ func (x *Items) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Items.ProtoReflect.Descriptor instead.
 func (*Items) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{63}
+	return file_rpc_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Items) GetItems() []*Item {
@@ -4861,7 +4930,7 @@ var File_rpc_proto protoreflect.FileDescriptor
 const file_rpc_proto_rawDesc = "" +
 	"\n" +
 	"\trpc.proto\x12\n" +
-	"parlor.rpc\"\xd9\x03\n" +
+	"parlor.rpc\"\x84\x04\n" +
 	"\aRequest\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12/\n" +
 	"\apublish\x18\x02 \x01(\v2\x13.parlor.rpc.PublishH\x00R\apublish\x12&\n" +
@@ -4873,7 +4942,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\n" +
 	"disconnect\x18\b \x01(\v2\x16.parlor.rpc.DisconnectH\x00R\n" +
 	"disconnect\x12*\n" +
-	"\x04find\x18\t \x01(\v2\x14.parlor.rpc.FindRoomH\x00R\x04findB\x06\n" +
+	"\x04find\x18\t \x01(\v2\x14.parlor.rpc.FindRoomH\x00R\x04find\x12)\n" +
+	"\x05admit\x18\n" +
+	" \x01(\v2\x11.parlor.rpc.AdmitH\x00R\x05admitB\x06\n" +
 	"\x04kind\"\xdb\x03\n" +
 	"\x06Answer\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.parlor.rpc.CodeR\x04code\x12-\n" +
@@ -4932,7 +5003,12 @@ const file_rpc_proto_rawDesc = "" +
 	"\tduplicate\x18\x05 \x01(\bR\tduplicateJ\x04\b\x01\x10\x02J\x04\b\x06\x10\aJ\x04\b\a\x10\b\"1\n" +
 	"\x05Field\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\f\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"U\n" +
+	"\x05Admit\x126\n" +
+	"\n" +
+	"subscriber\x18\x01 \x01(\v2\x16.parlor.rpc.SubscriberR\n" +
+	"subscriber\x12\x14\n" +
+	"\x05retry\x18\x02 \x01(\fR\x05retry\"\f\n" +
 	"\n" +
 	"CreateRoom\".\n" +
 	"\bFindRoom\x12\x12\n" +
@@ -5231,7 +5307,7 @@ func file_rpc_proto_rawDescGZIP() []byte {
 }
 
 var file_rpc_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_rpc_proto_goTypes = []any{
 	(Code)(0),               // 0: parlor.rpc.Code
 	(Presence_Change)(0),    // 1: parlor.rpc.Presence.Change
@@ -5243,160 +5319,163 @@ var file_rpc_proto_goTypes = []any{
 	(*Call)(nil),            // 7: parlor.rpc.Call
 	(*Reply)(nil),           // 8: parlor.rpc.Reply
 	(*Field)(nil),           // 9: parlor.rpc.Field
-	(*CreateRoom)(nil),      // 10: parlor.rpc.CreateRoom
-	(*FindRoom)(nil),        // 11: parlor.rpc.FindRoom
-	(*FoundRoom)(nil),       // 12: parlor.rpc.FoundRoom
-	(*DescribeRoom)(nil),    // 13: parlor.rpc.DescribeRoom
-	(*Description)(nil),     // 14: parlor.rpc.Description
-	(*ReadHistory)(nil),     // 15: parlor.rpc.ReadHistory
-	(*History)(nil),         // 16: parlor.rpc.History
-	(*ListSubscribers)(nil), // 17: parlor.rpc.ListSubscribers
-	(*Subscribers)(nil),     // 18: parlor.rpc.Subscribers
-	(*Disconnect)(nil),      // 19: parlor.rpc.Disconnect
-	(*Disconnected)(nil),    // 20: parlor.rpc.Disconnected
-	(*FromHub)(nil),         // 21: parlor.rpc.FromHub
-	(*Attach)(nil),          // 22: parlor.rpc.Attach
-	(*Detach)(nil),          // 23: parlor.rpc.Detach
-	(*StreamChanges)(nil),   // 24: parlor.rpc.StreamChanges
-	(*FromOwner)(nil),       // 25: parlor.rpc.FromOwner
-	(*Attached)(nil),        // 26: parlor.rpc.Attached
-	(*Messages)(nil),        // 27: parlor.rpc.Messages
-	(*Erase)(nil),           // 28: parlor.rpc.Erase
-	(*Aside)(nil),           // 29: parlor.rpc.Aside
-	(*CloseStreams)(nil),    // 30: parlor.rpc.CloseStreams
-	(*Recipients)(nil),      // 31: parlor.rpc.Recipients
-	(*Presence)(nil),        // 32: parlor.rpc.Presence
-	(*Lost)(nil),            // 33: parlor.rpc.Lost
-	(*ToReplica)(nil),       // 34: parlor.rpc.ToReplica
-	(*Replicate)(nil),       // 35: parlor.rpc.Replicate
-	(*Ballot)(nil),          // 36: parlor.rpc.Ballot
-	(*Prepare)(nil),         // 37: parlor.rpc.Prepare
-	(*Promise)(nil),         // 38: parlor.rpc.Promise
-	(*Refuse)(nil),          // 39: parlor.rpc.Refuse
-	(*Fetch)(nil),           // 40: parlor.rpc.Fetch
-	(*Fetched)(nil),         // 41: parlor.rpc.Fetched
-	(*Sync)(nil),            // 42: parlor.rpc.Sync
-	(*Append)(nil),          // 43: parlor.rpc.Append
-	(*Ack)(nil),             // 44: parlor.rpc.Ack
-	(*Behind)(nil),          // 45: parlor.rpc.Behind
-	(*Check)(nil),           // 46: parlor.rpc.Check
-	(*Checked)(nil),         // 47: parlor.rpc.Checked
-	(*Transfer)(nil),        // 48: parlor.rpc.Transfer
-	(*Adopt)(nil),           // 49: parlor.rpc.Adopt
-	(*Adopted)(nil),         // 50: parlor.rpc.Adopted
-	(*Pull)(nil),            // 51: parlor.rpc.Pull
-	(*Pulled)(nil),          // 52: parlor.rpc.Pulled
-	(*Contact)(nil),         // 53: parlor.rpc.Contact
-	(*RoomKey)(nil),         // 54: parlor.rpc.RoomKey
-	(*Position)(nil),        // 55: parlor.rpc.Position
-	(*Span)(nil),            // 56: parlor.rpc.Span
-	(*Subscriber)(nil),      // 57: parlor.rpc.Subscriber
-	(*Record)(nil),          // 58: parlor.rpc.Record
-	(*Turn)(nil),            // 59: parlor.rpc.Turn
-	(*KeyEntry)(nil),        // 60: parlor.rpc.KeyEntry
-	(*StorageChange)(nil),   // 61: parlor.rpc.StorageChange
-	(*Item)(nil),            // 62: parlor.rpc.Item
-	(*Alarm)(nil),           // 63: parlor.rpc.Alarm
-	(*Snapshot)(nil),        // 64: parlor.rpc.Snapshot
-	(*Items)(nil),           // 65: parlor.rpc.Items
+	(*Admit)(nil),           // 10: parlor.rpc.Admit
+	(*CreateRoom)(nil),      // 11: parlor.rpc.CreateRoom
+	(*FindRoom)(nil),        // 12: parlor.rpc.FindRoom
+	(*FoundRoom)(nil),       // 13: parlor.rpc.FoundRoom
+	(*DescribeRoom)(nil),    // 14: parlor.rpc.DescribeRoom
+	(*Description)(nil),     // 15: parlor.rpc.Description
+	(*ReadHistory)(nil),     // 16: parlor.rpc.ReadHistory
+	(*History)(nil),         // 17: parlor.rpc.History
+	(*ListSubscribers)(nil), // 18: parlor.rpc.ListSubscribers
+	(*Subscribers)(nil),     // 19: parlor.rpc.Subscribers
+	(*Disconnect)(nil),      // 20: parlor.rpc.Disconnect
+	(*Disconnected)(nil),    // 21: parlor.rpc.Disconnected
+	(*FromHub)(nil),         // 22: parlor.rpc.FromHub
+	(*Attach)(nil),          // 23: parlor.rpc.Attach
+	(*Detach)(nil),          // 24: parlor.rpc.Detach
+	(*StreamChanges)(nil),   // 25: parlor.rpc.StreamChanges
+	(*FromOwner)(nil),       // 26: parlor.rpc.FromOwner
+	(*Attached)(nil),        // 27: parlor.rpc.Attached
+	(*Messages)(nil),        // 28: parlor.rpc.Messages
+	(*Erase)(nil),           // 29: parlor.rpc.Erase
+	(*Aside)(nil),           // 30: parlor.rpc.Aside
+	(*CloseStreams)(nil),    // 31: parlor.rpc.CloseStreams
+	(*Recipients)(nil),      // 32: parlor.rpc.Recipients
+	(*Presence)(nil),        // 33: parlor.rpc.Presence
+	(*Lost)(nil),            // 34: parlor.rpc.Lost
+	(*ToReplica)(nil),       // 35: parlor.rpc.ToReplica
+	(*Replicate)(nil),       // 36: parlor.rpc.Replicate
+	(*Ballot)(nil),          // 37: parlor.rpc.Ballot
+	(*Prepare)(nil),         // 38: parlor.rpc.Prepare
+	(*Promise)(nil),         // 39: parlor.rpc.Promise
+	(*Refuse)(nil),          // 40: parlor.rpc.Refuse
+	(*Fetch)(nil),           // 41: parlor.rpc.Fetch
+	(*Fetched)(nil),         // 42: parlor.rpc.Fetched
+	(*Sync)(nil),            // 43: parlor.rpc.Sync
+	(*Append)(nil),          // 44: parlor.rpc.Append
+	(*Ack)(nil),             // 45: parlor.rpc.Ack
+	(*Behind)(nil),          // 46: parlor.rpc.Behind
+	(*Check)(nil),           // 47: parlor.rpc.Check
+	(*Checked)(nil),         // 48: parlor.rpc.Checked
+	(*Transfer)(nil),        // 49: parlor.rpc.Transfer
+	(*Adopt)(nil),           // 50: parlor.rpc.Adopt
+	(*Adopted)(nil),         // 51: parlor.rpc.Adopted
+	(*Pull)(nil),            // 52: parlor.rpc.Pull
+	(*Pulled)(nil),          // 53: parlor.rpc.Pulled
+	(*Contact)(nil),         // 54: parlor.rpc.Contact
+	(*RoomKey)(nil),         // 55: parlor.rpc.RoomKey
+	(*Position)(nil),        // 56: parlor.rpc.Position
+	(*Span)(nil),            // 57: parlor.rpc.Span
+	(*Subscriber)(nil),      // 58: parlor.rpc.Subscriber
+	(*Record)(nil),          // 59: parlor.rpc.Record
+	(*Turn)(nil),            // 60: parlor.rpc.Turn
+	(*KeyEntry)(nil),        // 61: parlor.rpc.KeyEntry
+	(*StorageChange)(nil),   // 62: parlor.rpc.StorageChange
+	(*Item)(nil),            // 63: parlor.rpc.Item
+	(*Alarm)(nil),           // 64: parlor.rpc.Alarm
+	(*Snapshot)(nil),        // 65: parlor.rpc.Snapshot
+	(*Items)(nil),           // 66: parlor.rpc.Items
 }
 var file_rpc_proto_depIdxs = []int32{
-	54, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
+	55, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
 	5,  // 1: parlor.rpc.Request.publish:type_name -> parlor.rpc.Publish
 	7,  // 2: parlor.rpc.Request.call:type_name -> parlor.rpc.Call
-	10, // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
-	13, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
-	15, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
-	17, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
-	19, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
-	11, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
-	0,  // 9: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
-	4,  // 10: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
-	6,  // 11: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
-	8,  // 12: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
-	14, // 13: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
-	16, // 14: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
-	18, // 15: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
-	20, // 16: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
-	12, // 17: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
-	55, // 18: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
-	54, // 19: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
-	9,  // 20: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
-	9,  // 21: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
-	54, // 22: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
-	58, // 23: parlor.rpc.History.records:type_name -> parlor.rpc.Record
-	57, // 24: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
-	54, // 25: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
-	22, // 26: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
-	23, // 27: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
-	24, // 28: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
-	55, // 29: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
-	57, // 30: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
-	54, // 31: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
-	26, // 32: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
-	27, // 33: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
-	29, // 34: parlor.rpc.FromOwner.aside:type_name -> parlor.rpc.Aside
-	30, // 35: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
-	32, // 36: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
-	33, // 37: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
-	28, // 38: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
-	56, // 39: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
-	55, // 40: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
-	58, // 41: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
-	58, // 42: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
-	31, // 43: parlor.rpc.Aside.to:type_name -> parlor.rpc.Recipients
-	31, // 44: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
-	1,  // 45: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
-	57, // 46: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
-	35, // 47: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
-	49, // 48: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
-	50, // 49: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
-	51, // 50: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
-	52, // 51: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
-	54, // 52: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
-	36, // 53: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
-	37, // 54: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
-	38, // 55: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
-	39, // 56: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
-	40, // 57: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
-	41, // 58: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
-	42, // 59: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
-	43, // 60: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
-	44, // 61: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
-	45, // 62: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
-	46, // 63: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
-	47, // 64: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
-	48, // 65: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
-	55, // 66: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
-	59, // 67: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
-	64, // 68: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
-	59, // 69: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
-	64, // 70: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
-	59, // 71: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
-	64, // 72: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
-	54, // 73: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
-	54, // 74: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
-	54, // 75: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
-	54, // 76: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
-	35, // 77: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
-	54, // 78: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
-	54, // 79: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
-	58, // 80: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
-	60, // 81: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
-	61, // 82: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
-	62, // 83: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
-	63, // 84: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
-	55, // 85: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
-	56, // 86: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
-	63, // 87: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
-	58, // 88: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
-	60, // 89: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
-	62, // 90: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
-	91, // [91:91] is the sub-list for method output_type
-	91, // [91:91] is the sub-list for method input_type
-	91, // [91:91] is the sub-list for extension type_name
-	91, // [91:91] is the sub-list for extension extendee
-	0,  // [0:91] is the sub-list for field type_name
+	11, // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
+	14, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
+	16, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
+	18, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
+	20, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
+	12, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
+	10, // 9: parlor.rpc.Request.admit:type_name -> parlor.rpc.Admit
+	0,  // 10: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
+	4,  // 11: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
+	6,  // 12: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
+	8,  // 13: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
+	15, // 14: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
+	17, // 15: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
+	19, // 16: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
+	21, // 17: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
+	13, // 18: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
+	56, // 19: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
+	55, // 20: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
+	9,  // 21: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
+	9,  // 22: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
+	58, // 23: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
+	55, // 24: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
+	59, // 25: parlor.rpc.History.records:type_name -> parlor.rpc.Record
+	58, // 26: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
+	55, // 27: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
+	23, // 28: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
+	24, // 29: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
+	25, // 30: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
+	56, // 31: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
+	58, // 32: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
+	55, // 33: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
+	27, // 34: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
+	28, // 35: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
+	30, // 36: parlor.rpc.FromOwner.aside:type_name -> parlor.rpc.Aside
+	31, // 37: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
+	33, // 38: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
+	34, // 39: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
+	29, // 40: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
+	57, // 41: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
+	56, // 42: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
+	59, // 43: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
+	59, // 44: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
+	32, // 45: parlor.rpc.Aside.to:type_name -> parlor.rpc.Recipients
+	32, // 46: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
+	1,  // 47: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
+	58, // 48: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
+	36, // 49: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
+	50, // 50: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
+	51, // 51: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
+	52, // 52: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
+	53, // 53: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
+	55, // 54: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
+	37, // 55: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
+	38, // 56: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
+	39, // 57: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
+	40, // 58: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
+	41, // 59: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
+	42, // 60: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
+	43, // 61: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
+	44, // 62: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
+	45, // 63: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
+	46, // 64: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
+	47, // 65: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
+	48, // 66: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
+	49, // 67: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
+	56, // 68: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
+	60, // 69: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
+	65, // 70: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
+	60, // 71: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
+	65, // 72: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
+	60, // 73: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
+	65, // 74: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
+	55, // 75: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
+	55, // 76: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
+	55, // 77: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
+	55, // 78: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
+	36, // 79: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
+	55, // 80: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
+	55, // 81: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
+	59, // 82: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
+	61, // 83: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
+	62, // 84: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
+	63, // 85: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
+	64, // 86: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
+	56, // 87: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
+	57, // 88: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
+	64, // 89: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
+	59, // 90: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
+	61, // 91: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
+	63, // 92: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
+	93, // [93:93] is the sub-list for method output_type
+	93, // [93:93] is the sub-list for method input_type
+	93, // [93:93] is the sub-list for extension type_name
+	93, // [93:93] is the sub-list for extension extendee
+	0,  // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_rpc_proto_init() }
@@ -5413,6 +5492,7 @@ func file_rpc_proto_init() {
 		(*Request_Subscribers)(nil),
 		(*Request_Disconnect)(nil),
 		(*Request_Find)(nil),
+		(*Request_Admit)(nil),
 	}
 	file_rpc_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Receipt)(nil),
@@ -5423,12 +5503,12 @@ func file_rpc_proto_init() {
 		(*Answer_Disconnected)(nil),
 		(*Answer_Found)(nil),
 	}
-	file_rpc_proto_msgTypes[19].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[20].OneofWrappers = []any{
 		(*FromHub_Attach)(nil),
 		(*FromHub_Detach)(nil),
 		(*FromHub_Streams)(nil),
 	}
-	file_rpc_proto_msgTypes[23].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[24].OneofWrappers = []any{
 		(*FromOwner_Attached)(nil),
 		(*FromOwner_Messages)(nil),
 		(*FromOwner_Aside)(nil),
@@ -5437,14 +5517,14 @@ func file_rpc_proto_init() {
 		(*FromOwner_Lost)(nil),
 		(*FromOwner_Erase)(nil),
 	}
-	file_rpc_proto_msgTypes[32].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[33].OneofWrappers = []any{
 		(*ToReplica_Replicate)(nil),
 		(*ToReplica_Adopt)(nil),
 		(*ToReplica_Adopted)(nil),
 		(*ToReplica_Pull)(nil),
 		(*ToReplica_Pulled)(nil),
 	}
-	file_rpc_proto_msgTypes[33].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[34].OneofWrappers = []any{
 		(*Replicate_Prepare)(nil),
 		(*Replicate_Promise)(nil),
 		(*Replicate_Refuse)(nil),
@@ -5464,7 +5544,7 @@ func file_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rpc_proto_rawDesc), len(file_rpc_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
