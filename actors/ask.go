@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
@@ -44,7 +46,7 @@ func (s *System) ask(ctx context.Context, m *rpc.Request) (answer *rpc.Answer, e
 		defer cancel()
 	}
 	if s.cluster == nil {
-		answer, err = s.askOnce(ctx, s.cfg.Node, room, m, nil)
+		answer, err = s.askOnce(ctx, s.cfg.Node, room, m, nil, new(attempts))
 	} else {
 		nameRequest(m)
 		answer, err = s.askOwners(ctx, room, m)
@@ -77,18 +79,40 @@ func nameRequest(m *rpc.Request) {
 // message, or remember that it was sent.
 func targeted(p *rpc.Publish) bool { return p.Client != "" || p.User != "" }
 
+// attempts are the times that one request was sent. Their answers are expected until the request
+// ends, because a late refusal shows that its attempt had no effect.
+type attempts struct {
+	open   atomic.Int32 // sent and not turned away, so they may have an effect
+	forget []func()
+}
+
+func (a *attempts) end() {
+	for _, forget := range a.forget {
+		forget()
+	}
+}
+
+// turnedAway reports whether an error means that the room did not take this attempt. Such an error
+// says nothing about other attempts of the same request.
+func turnedAway(err error) bool {
+	return err != nil && slices.ContainsFunc([]error{ErrOverloaded, ErrNotStarted, ErrTorn, ErrUnavailable, rpc.ErrNotOwner},
+		func(away error) bool { return errors.Is(err, away) })
+}
+
 // askOwners sends a request until there is an answer that another try would not change.
 func (s *System) askOwners(ctx context.Context, room persistence.RoomKey, m *rpc.Request) (*rpc.Answer, error) {
 	began := time.Now()
 	once := m.GetPublish() != nil && targeted(m.GetPublish()) // it must not be repeated once it may have been heard
 	last, unknown := ErrUnavailable, false
+	var tries attempts
+	defer tries.end()
 	for pause := firstPause; ; pause = min(2*pause, lastPause) {
 		_, changed := s.cfg.Cluster.Watch()
 		if owner := s.place.Owner(room); owner != "" {
 			if room.Kind != DefaultKind && s.cluster.peers.LacksKind(owner, room.Kind) && !unknown {
 				return nil, &MissingKindError{Kind: room.Kind, Nodes: []string{owner}}
 			}
-			answer, err := s.askOnce(ctx, owner, room, m, changed)
+			answer, err := s.askOnce(ctx, owner, room, m, changed, &tries)
 			switch {
 			case errors.Is(err, ErrAnswerLost), errors.Is(err, ErrUnknownOutcome) && once:
 				return nil, err
@@ -102,6 +126,8 @@ func (s *System) askOwners(ctx context.Context, room persistence.RoomKey, m *rpc
 				last = &MissingKindError{Kind: room.Kind, Nodes: []string{owner}}
 			case errors.Is(err, ErrNoKind):
 				return nil, s.CheckKind(room.Kind)
+			case turnedAway(err) && tries.open.Load() > 0:
+				return nil, ErrUnknownOutcome
 			default:
 				return answer, err
 			}
@@ -135,9 +161,14 @@ func sleepOr(ctx context.Context, changed <-chan struct{}, pause time.Duration) 
 
 // askOnce sends a request to one node and waits for the answer, until ctx ends or a new ring names
 // another owner. If this node is alone, changed is nil.
-func (s *System) askOnce(ctx context.Context, owner string, room persistence.RoomKey, m *rpc.Request, changed <-chan struct{}) (*rpc.Answer, error) {
+func (s *System) askOnce(
+	ctx context.Context, owner string, room persistence.RoomKey, m *rpc.Request, changed <-chan struct{}, tries *attempts,
+) (*rpc.Answer, error) {
 	answers := make(chan *rpc.Answer, 1)
 	forget, sent := s.send(owner, room, m, func(a *rpc.Answer) {
+		if a != nil && turnedAway(a.Err()) {
+			tries.open.Add(-1)
+		}
 		select {
 		case answers <- a:
 		default:
@@ -146,7 +177,8 @@ func (s *System) askOnce(ctx context.Context, owner string, room persistence.Roo
 	if !sent {
 		return nil, ErrUnavailable
 	}
-	defer forget()
+	tries.open.Add(1)
+	tries.forget = append(tries.forget, forget)
 	var late <-chan time.Time
 	if s.cluster != nil {
 		timeout := answerTimeout

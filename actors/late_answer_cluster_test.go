@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -54,4 +55,23 @@ func TestLateAnswerAfterARestart(t *testing.T) {
 	s.do(f.nodes["n2"], rooms[0], func(*actors.Context) error { return nil })
 	close(public.opened)
 	after.Wait()
+}
+
+// TestRepetitionIsTurnedAway lets a room start so slowly that a node repeats its request. The
+// repetition finds the mailbox full. The caller must not be told that its message was refused,
+// because the first attempt is in this mailbox.
+func TestRepetitionIsTurnedAway(t *testing.T) {
+	start := newGate()
+	slow := kind(starter(func(*actors.Context) error { return start.pass() }))
+	f := &kindFleet{kind: slow, fleet: newFleetOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), "n1", "n2", "n3")}
+	room, front := test(f.roomOf("n2")), f.nodes["n1"]
+	var err error
+	waitFor(t, "the room has got the message", func() bool {
+		_, err = front.Publish(ctx(t), actors.Publication{Room: room, Body: []byte(`{}`)})
+		return !errors.Is(err, actors.ErrUnavailable)
+	})
+	close(start.opened)
+	if !errors.Is(err, actors.ErrUnknownOutcome) {
+		t.Errorf("publish: %v, want an unknown outcome", err)
+	}
 }
