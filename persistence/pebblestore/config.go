@@ -107,6 +107,9 @@ func (c Config) withDefaults() Config {
 }
 
 const (
+	// pebbleFormat is named, so that a newer Pebble does not change the files by itself. After such a
+	// change, nobody could go back to the previous release.
+	pebbleFormat = pebble.FormatValueSeparation
 	// maxOpenFiles limits the table files that Pebble keeps open, because streams need most of the
 	// file descriptors.
 	maxOpenFiles = 512
@@ -124,7 +127,7 @@ func (c Config) options(lock *pebble.Lock, logger pebbleLogger, d *disk) *pebble
 		CacheSize:                   c.CacheBytes,
 		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
 		EventListener:               eventListener(d),
-		FormatMajorVersion:          pebble.FormatNewest,
+		FormatMajorVersion:          pebbleFormat,
 		Lock:                        lock,
 		Logger:                      logger,
 		MaxOpenFiles:                maxOpenFiles,
