@@ -27,9 +27,10 @@ func TestBackupOfStoppedServer(t *testing.T) {
 		t.Errorf("restored %s, want the rooms of %s, and another life", after.stdout, before.stdout)
 	}
 	for _, args := range [][]string{
-		{"restore", "--data", to, file},        // has rooms
-		{"backup", "--data", data, file},       // is there
-		{"backup", "--data", backups, backups}, // is no data directory
+		{"restore", "--data", to, file},                       // has rooms
+		{"backup", "--data", data, file},                      // is there
+		{"backup", "--data", backups, backups},                // is no data directory
+		{"backup", "--admin", "127.0.0.1:0,127.0.0.1:0", "-"}, // several files
 		{"restore", "--data", t.TempDir(), filepath.Join(backups, "none.tar")},
 	} {
 		if got := parlor(t, args); got.code == cli.ExitOK || got.stderr == "" {

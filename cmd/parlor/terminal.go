@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -55,7 +56,8 @@ const (
 
 // progress shows the progress of a long task on a terminal. It shows nothing on other outputs.
 type progress struct {
-	w     io.Writer // nil if it is not a terminal
+	mu    sync.Mutex // lets several goroutines call Write
+	w     io.Writer  // nil if it is not a terminal
 	begun time.Time
 	shown time.Time
 	count int   // number of rooms
@@ -82,6 +84,8 @@ func (p *progress) step() {
 
 // Write counts bytes. It implements io.Writer for io.TeeReader and io.MultiWriter.
 func (p *progress) Write(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.bytes += int64(len(b))
 	if p.w != nil && p.due() {
 		of := ""

@@ -108,3 +108,38 @@ func checkLeft(t *testing.T, n *node, room string, before []kept, id string) {
 		t.Errorf("%s goes on with %v after %v", room, next, last)
 	}
 }
+
+// TestClusterBackup backs up a running cluster in which no node has all rooms, and restores it after
+// all disks are lost. A client that has seen a message from after the backup must get a reset.
+func TestClusterBackup(t *testing.T) {
+	t.Parallel()
+	f := startFleet(t, 4)
+	before := make(map[string][]kept)
+	for i := range 20 {
+		room := fmt.Sprintf("room%d", i)
+		f.any().publishN(room, 1, 3)
+		before[room] = f.any().history(room)
+	}
+	var admins []string
+	for _, n := range f.nodes {
+		admins = append(admins, "http://"+n.admin)
+	}
+	files := strings.Fields(succeed(t, "backup", "--admin", strings.Join(admins, ","), t.TempDir()))
+	if len(files) != len(f.nodes) {
+		t.Fatalf("the backup is in %q, want a file for each node", files)
+	}
+	lost := f.any().publish("room0", `{"key":"lost"}`)
+	f.crash(f.nodes...)
+	for _, n := range f.nodes {
+		n.data = t.TempDir()
+	}
+	succeed(t, append([]string{"restore", "--data", f.nodes[0].data}, files...)...)
+	f.start(f.nodes...)
+	f.settled()
+	for room, messages := range before {
+		checkLeft(t, f.nodes[3], room, messages, messages[len(messages)-1].ID)
+	}
+	if e := f.any().open("/connect?room=room0", "Last-Event-ID: "+lost.ID).message(); e.Name != "reset" {
+		t.Errorf("come back with %s, which is not in the backup: got %s %s, want a reset", lost.ID, e.Name, e.Data)
+	}
+}
