@@ -14,6 +14,7 @@ import (
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cluster/remoting"
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // Durability of a message, as receipts name it.
@@ -54,6 +55,7 @@ type Config struct {
 	Linger    time.Duration // how long a node follows a room after its last stream there has ended
 	Mailbox   int           // how many requests may wait for one room
 	Memory    int64         // how many bytes rooms and replicas may take in memory; beyond that rooms sleep sooner, and no more wake up; 0 for any number
+	Guard     *memory.Guard // of the whole process; when memory is short, streams and requests are refused; nil for no limit
 
 	Slow          fanout.Policy // what happens to a slow stream
 	QueueMessages int           // how many events a stream may be behind

@@ -1,13 +1,16 @@
 package actors_test
 
 import (
+	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	guarding "github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // TestMemoryIsBounded publishes to more rooms than fit into memory. Rooms must leave memory in
@@ -59,6 +62,32 @@ func TestMemoryIsBounded(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestMemoryIsFull lets a node find that it uses more memory than it may. It has to send the listener
+// of the largest room away, and to refuse streams and messages.
+func TestMemoryIsFull(t *testing.T) {
+	guard := guarding.NewGuard(256 << 10) // less than any process needs
+	b := open(t, memory(t, 10), func(c *actors.Config) { c.Guard = guard })
+	var streams []*stream
+	for i := range 8 {
+		streams = append(streams, b.connect(on(fmt.Sprint("room-", i))).greeted())
+	}
+	b.publish("room-5", 1)
+	streams[5].next()
+	var running sync.WaitGroup
+	running.Go(func() { guard.Run(t.Context()) })
+	t.Cleanup(running.Wait)
+	waitFor(t, "the guard has measured", func() bool { runtime.GC(); return guard.Used() > guarding.Exhausted })
+	for streams[5].next().Name != "unavailable" { // updates may come first
+	}
+	waitFor(t, "only the other rooms have streams and hubs", func() bool { st := b.Stats(); return st.Streams == 7 && st.Outlets == 7 })
+	if _, err := b.Subscribe(ctx(t), on("room-0")); !errors.Is(err, actors.ErrOverloaded) {
+		t.Errorf("subscribe: %v, want ErrOverloaded", err)
+	}
+	if _, err := b.Publish(ctx(t), actors.Publication{Room: key("room-0"), Body: []byte(`{}`)}); !errors.Is(err, actors.ErrOverloaded) {
+		t.Errorf("publish: %v, want ErrOverloaded", err)
 	}
 }
 

@@ -82,6 +82,11 @@ func newMetrics(s *System) *metrics {
 		return float64(bytes)
 	})
 	set.Gauge("outlets", "Rooms that streams at this node listen to.", func() float64 { return float64(s.hubs.Count()) })
+	guard := metricset.New("memory")
+	guard.Gauge("used_ratio", "Share of the memory limit that was in use after the last garbage collection.", func() float64 { return float64(s.cfg.Guard.Used()) })
+	guard.CounterFunc("refused_total", "Streams and requests that were refused, and connections that were delayed, for lack of memory.",
+		func() float64 { return float64(s.cfg.Guard.Refused()) })
+	set.Include(guard)
 	set.Add(&streamCollector{engine: s.engine})
 	for _, of := range s.sinks.Metrics() {
 		set.Include(of)

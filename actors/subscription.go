@@ -52,9 +52,9 @@ func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscrip
 			return nil, err
 		}
 	}
-	waiting, err := s.hubs.Subscribe(ctx, &stream)
+	waiting, err := s.subscribeInMemory(ctx, &stream)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return nil, err
 	}
 	return &Subscription{waiting}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,18 +26,20 @@ import (
 // System has the rooms and streams of one node. Any goroutine may call its methods.
 type System struct {
 	// Static once it is open.
-	cfg     Config
-	log     *slog.Logger
-	actors  *actor.ActorSystem
-	kinds   map[string]*Kind
-	place   *rebalance.Placement // who owns which room
-	rooms   *room.Rooms          // that this node owns
-	hubs    *hub.Hubs            // of the rooms that streams here listen to
-	engine  *fanout.Engine       // of those streams
-	sinks   *delivery.Sinks
-	budget  *replica.Budget // of the memory that rooms and replicas take
-	cluster *clustered      // nil on a node of its own
-	metrics *metrics
+	cfg      Config
+	log      *slog.Logger
+	actors   *actor.ActorSystem
+	kinds    map[string]*Kind
+	place    *rebalance.Placement // who owns which room
+	rooms    *room.Rooms          // that this node owns
+	hubs     *hub.Hubs            // of the rooms that streams here listen to
+	engine   *fanout.Engine       // of those streams
+	sinks    *delivery.Sinks
+	budget   *replica.Budget // of the memory that rooms and replicas take
+	cluster  *clustered      // nil on a node of its own
+	metrics  *metrics
+	stop     chan struct{}  // closed by Close
+	watching sync.WaitGroup // the goroutine of watchMemory
 
 	streamIDs atomic.Uint64 // begins where no earlier process of this node came
 	draining  atomic.Bool
@@ -59,7 +62,7 @@ func Open(cfg Config) (*System, error) {
 		return nil, fmt.Errorf("open streams: %w", err)
 	}
 	s := &System{
-		cfg: cfg, log: cfg.Logger.With("component", "rooms"), engine: engine, kinds: allKinds(&cfg),
+		cfg: cfg, log: cfg.Logger.With("component", "rooms"), engine: engine, kinds: allKinds(&cfg), stop: make(chan struct{}),
 		actors: actor.NewActorSystem(
 			// Timers of rooms that have ended send dead letters; they are of no interest, nor is a
 			// goroutine that waits a second to count them.
@@ -84,11 +87,11 @@ func Open(cfg Config) (*System, error) {
 // open starts everything that needs the other parts of the system.
 func (s *System) open() error {
 	cfg := &s.cfg
-	s.budget = replica.NewBudget(cfg.Memory)
+	s.budget = replica.NewBudget(cfg.Memory, cfg.Guard)
 	rooms := room.Config{
 		Node: cfg.Node, Kinds: s.roomKinds(), Durability: cfg.Durability, Window: cfg.History,
 		Mailbox: cfg.Mailbox, Idle: cfg.Idle, Limits: limits,
-		Actors: s.actors.Root, Store: cfg.Store, Committer: cfg.Committer, Budget: s.budget, Sinks: s.sinks,
+		Actors: s.actors.Root, Store: cfg.Store, Committer: cfg.Committer, Budget: s.budget, Guard: cfg.Guard, Sinks: s.sinks,
 		SendToHubs: s.sendToHubs, Ask: s.ask, Joins: cfg.HookJoins, Logger: s.log, Metrics: s.metrics.rooms,
 	}
 	if cfg.Hooks != nil {
@@ -121,6 +124,7 @@ func (s *System) open() error {
 	}
 	s.rooms.Open()
 	s.hubs.Open()
+	s.watching.Go(s.watchMemory)
 	return nil
 }
 
@@ -293,6 +297,8 @@ func (s *System) Close() {
 		return
 	}
 	s.draining.Store(true)
+	close(s.stop)
+	s.watching.Wait()
 	s.engine.Close()
 	s.hubs.Close()
 	if s.cluster != nil {

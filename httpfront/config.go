@@ -15,6 +15,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/httpfront/auth"
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // Config configures a Server. Default fills it. Every duration and size has to be positive, unless
@@ -95,6 +96,10 @@ type Config struct {
 	// closed as soon as they are accepted. A part is reserved for requests other than
 	// streams, so that publishing and health checks still work when no more streams fit.
 	MaxConnections int
+
+	// Guard knows whether the process is short of memory. Then requests are refused before
+	// their bodies are read, and connections are accepted slowly. Nil means no limit.
+	Guard *memory.Guard
 
 	// DefaultKind is the kind of room for requests to Parlor's own routes that name no kind.
 	// Empty means actors.DefaultKind. A token without a list of kinds is always for

@@ -177,7 +177,10 @@ func (s *Server) callDurable(ctx context.Context, c actors.Call) (actors.Reply, 
 
 // readPiece reads a stream from an offset on.
 func (s *Server) readPiece(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
-	return durable.Read(ctx, s.callDurable, room, offset)
+	return readInMemory(s.cfg.Guard, func() (durable.Piece, int, error) {
+		p, err := durable.Read(ctx, s.callDurable, room, offset)
+		return p, len(p.Data), err
+	})
 }
 
 // readDurable answers GET: with the data that there is, or also with what comes.

@@ -160,7 +160,7 @@ func (s *Server) refusalOfParser(h *fasthttp.RequestHeader, err error) refusal {
 			message: "The request line and headers are larger than the " + byteSize(s.cfg.MaxHead) + " that this server allows.",
 		}
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		return bodyTooLarge(s.maxBody(h))
+		return bodyRefused(h, s.maxBody(h))
 	case errors.As(err, &network) && network.Timeout():
 		return errTimeout
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // limits counts connections and streams. All methods may be called from any goroutine.
@@ -19,6 +20,7 @@ type limits struct {
 	// Static after construction.
 	maxConns   int // connections and streams together
 	maxStreams int // less than maxConns
+	guard      *memory.Guard
 	perIP      *keyCounter[netip.Addr]
 	uncounted  func() // releases a stream that is not counted for an address
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/httpfront/internal/tcp"
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // Time before the next accept after a temporary failure. It is doubled from the first value
@@ -19,6 +20,10 @@ const (
 	firstBackoff = 5 * time.Millisecond
 	lastBackoff  = time.Second
 )
+
+// memoryPause is the time between two new connections while memory is full. The others wait in the
+// kernel's queue.
+const memoryPause = 20 * time.Millisecond
 
 // Listen listens for streams. On Linux the kernel buffers little unsent data for each client, so
 // that a stalled client is noticed before megabytes wait for it; a distant client may still have
@@ -58,6 +63,9 @@ func newListener(ln net.Listener, l *limits, m *metrics, log *slog.Logger) *list
 func (l *listener) Accept() (net.Conn, error) {
 	backoff := firstBackoff
 	for {
+		if !l.limits.guard.Reserve(connBytes, memory.Full) && !l.wait(memoryPause) {
+			return nil, net.ErrClosed
+		}
 		conn, err := l.Listener.Accept()
 		switch {
 		case err == nil && !l.limits.full():

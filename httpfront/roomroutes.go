@@ -67,11 +67,15 @@ func (s *Server) history(rq *request) error {
 		if err := s.admit(ctx, rq, room); err != nil {
 			return err
 		}
-		records, err := s.rooms.History(ctx, room)
+		body, err := readInMemory(s.cfg.Guard, func() ([]byte, int, error) {
+			records, err := s.rooms.History(ctx, room)
+			body := appendHistory(nil, room, records)
+			return body, len(body), err
+		})
 		if err != nil {
 			return err
 		}
-		rq.answerJSON(appendHistory(nil, room, records))
+		rq.answerJSON(body)
 		return nil
 	}, accessSubscribe)
 }

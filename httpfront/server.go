@@ -81,6 +81,7 @@ func New(cfg Config, rooms Rooms) (*Server, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
+	s.limits.guard = cfg.Guard
 	own := s.table()
 	if s.hasDurable() {
 		own = append(own, s.durableRoutes()...)
@@ -206,7 +207,9 @@ func (s *Server) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig 
 	if string(h.Protocol()) == "HTTP/1.0" {
 		h.Del(fasthttp.HeaderExpect)
 	}
-	return fasthttp.RequestConfig{ReadTimeout: s.cfg.BodyTimeout, MaxRequestBodySize: s.maxBody(h)}
+	limit := s.maxBody(h)
+	reserveBody(s.cfg.Guard, h, limit)
+	return fasthttp.RequestConfig{ReadTimeout: s.cfg.BodyTimeout, MaxRequestBodySize: limit}
 }
 
 // expected answers the header Expect: a client with a body that is too large is refused before it
@@ -217,7 +220,7 @@ func (s *Server) expected(ctx *fasthttp.RequestCtx) int {
 	if h.ContentLength() <= limit {
 		return fasthttp.StatusContinue
 	}
-	r := bodyTooLarge(limit)
+	r := bodyRefused(h, limit)
 	s.metrics.refused(r.code)
 	s.metrics.request(noRoute, r.status, 0)
 	s.begin(ctx)

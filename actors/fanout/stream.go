@@ -170,13 +170,14 @@ const (
 	ReasonEnded                  // what it follows has ended
 	ReasonShutdown               // the node is stopping
 	ReasonError                  // the connection failed for another reason
+	ReasonMemory                 // the node needed its memory
 	reasonCount
 )
 
 // String returns the reason's label.
 func (r Reason) String() string {
 	return [reasonCount]string{
-		"client", "slow", "stalled", "overrun", "spoke", "expired", "kicked", "lost", "replaced", "ended", "shutdown", "error",
+		"client", "slow", "stalled", "overrun", "spoke", "expired", "kicked", "lost", "replaced", "ended", "shutdown", "error", "memory",
 	}[r]
 }
 

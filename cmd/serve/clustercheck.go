@@ -43,8 +43,8 @@ func (c *config) setDurability() error {
 	case kind == "":
 		c.durability = quorumFsync
 	case alone && kind == quorumMemory:
-		return refuse("durability", "%s is for a cluster; for a single node use %s", kind, memory)
-	case !alone && (kind == fsync || kind == memory):
+		return refuse("durability", "%s is for a cluster; for a single node use %s", kind, inMemory)
+	case !alone && (kind == fsync || kind == inMemory):
 		return refuse("durability", "%s is for a single node; for a cluster use quorum-%s", kind, kind)
 	}
 	return nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 const (
@@ -71,15 +73,20 @@ func growth(live, size int64) int { return int(within(100*size/max(live, 1)-100,
 // memoryShares divides the memory of this process, in bytes. The rest, about half, is for streams,
 // requests and the garbage collector.
 type memoryShares struct {
-	rooms   int64 // rooms, and replicas of other nodes' rooms
-	cache   int64 // the store's cache of blocks
-	table   int64 // each of the store's four memtables
-	commits int   // data that waits for a commit
-	peer    int   // messages that wait for one other node
+	guard   *memory.Guard // of all memory, the rest included
+	rooms   int64         // rooms, and replicas of other nodes' rooms
+	cache   int64         // the store's cache of blocks
+	table   int64         // each of the store's four memtables
+	commits int           // data that waits for a commit
+	peer    int           // messages that wait for one other node
 }
 
+// heapLimit returns how much of a container's memory is for Go's heap. The rest is for the program's
+// code, the store's own memory and the buffers of sockets: a fifth, but 80 MiB in small containers.
+func heapLimit(total uint64) uint64 { return total - min(max(total/5, 80<<20), total/2) }
+
 // memoryLimit returns how much memory this process may use: the limit of the garbage collector if
-// there is one, else all memory of the machine.
+// there is one, else most of the memory of the machine.
 func memoryLimit() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		return limit
@@ -88,11 +95,16 @@ func memoryLimit() int64 {
 	if err != nil {
 		return 4 << 30
 	}
-	return int64(min(total, math.MaxInt64))
+	return int64(min(heapLimit(total), math.MaxInt64))
 }
+
+// leastLimit is the memory that a node may use even if its limit is lower. With less, it would
+// refuse everything.
+const leastLimit = 96 << 20
 
 func sharesOf(limit int64) memoryShares {
 	return memoryShares{
+		guard:   memory.NewGuard(max(limit, leastLimit)),
 		rooms:   max(limit/4, 16<<20),
 		cache:   within(limit/32, 4<<20, 32<<20),
 		table:   within(limit/48, 4<<20, 32<<20),

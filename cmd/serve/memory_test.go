@@ -20,3 +20,11 @@ func TestHeapGrowth(t *testing.T) {
 		}
 	}
 }
+
+func TestHeapLimit(t *testing.T) {
+	for total, want := range map[uint64]uint64{0: 0, 128: 64, 256: 176, 1000: 800} {
+		if got := heapLimit(total<<20) >> 20; got != want {
+			t.Errorf("of %d MiB the heap gets %d, want %d", total, got, want)
+		}
+	}
+}

@@ -129,7 +129,7 @@ func (n *Node) configureRooms() actors.Config {
 	}
 	cfg.History, cfg.Update, cfg.Heartbeat, cfg.Idle = c.history, c.update, c.heartbeat, c.idle
 	cfg.QueueMessages, cfg.QueueBytes = c.queueMessages, c.queueBytes
-	cfg.Memory = n.memory.rooms
+	cfg.Memory, cfg.Guard = n.memory.rooms, n.memory.guard
 	cfg.Kinds = n.program.Kinds
 	n.withSinks(&cfg)
 	cfg.Logger, cfg.Registerer = n.log, n.registry
@@ -148,7 +148,7 @@ func (n *Node) configureHTTP() httpfront.Config {
 	cfg.Origins, cfg.Hosts = n.cfg.corsOrigins, n.cfg.hosts
 	cfg.MaxStreamsPerIP, cfg.MaxConnections = n.cfg.streamsPerIP, n.cfg.maxConnections
 	n.cfg.access.apply(&cfg)
-	cfg.DefaultKind = n.program.DefaultKind
+	cfg.DefaultKind, cfg.Guard = n.program.DefaultKind, n.memory.guard
 	cfg.Kafka, cfg.Backup = n.kafkaStatus, n.writeBackup
 	cfg.Logger, cfg.Registry = n.log, n.registry
 	return cfg

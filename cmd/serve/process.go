@@ -15,9 +15,11 @@ func OwnProcess() {
 	// The process must not end when the reader of its log does.
 	signal.Ignore(syscall.SIGPIPE)
 	// If the container or systemd unit has a memory limit, the garbage collector keeps the heap
-	// below 80 % of it. The rest is for other memory, such as socket buffers. GOMEMLIMIT has
-	// precedence. Go itself respects a limit of CPU time.
-	_, _ = memlimit.Set(memlimit.WithRatio(0.8))
+	// below it. GOMEMLIMIT has precedence. Go itself respects a limit of CPU time.
+	_, _ = memlimit.Set(memlimit.WithRatio(1), memlimit.WithProvider(func() (uint64, error) {
+		total, err := memlimit.FromCgroup()
+		return heapLimit(total), err
+	}))
 	if os.Getenv("GOGC") == "" {
 		collectSeldom(within(memoryLimit()/8, 0, 128<<20))
 	}

@@ -22,6 +22,9 @@ func (n *Node) run(ctx context.Context) error {
 	defer cancel()
 	servers, ended := n.startServers()
 	n.tasks.Go(func() { freeMemory(ctx) })
+	guarded, stopGuard := context.WithCancel(context.Background()) // requests still come while the node stops
+	defer stopGuard()
+	n.tasks.Go(func() { n.memory.guard.Run(guarded) })
 	n.tasks.Go(func() { n.maintain(ctx) })
 	watched := make(chan struct{})
 	go func() {

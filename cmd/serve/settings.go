@@ -65,7 +65,7 @@ func roomSettings(p Program) []setting {
 		{"node", "NAME", "", "name of this node, 1 to 64 of A-Z a-z 0-9 . _ -; unique in a cluster (default: the host name)", false,
 			name(func(c *config) *string { return &c.node })},
 		{"durability", "fsync|memory|quorum-fsync|quorum-memory", "", "when a publish is answered: when the message is on disk (fsync) or only in memory (memory); in a cluster, when most replicas of the room have it on disk (quorum-fsync) or in memory (quorum-memory) (default: fsync, in a cluster quorum-fsync)", false,
-			oneOf(func(c *config) *string { return &c.durability }, fsync, memory, quorumFsync, quorumMemory)},
+			oneOf(func(c *config) *string { return &c.durability }, fsync, inMemory, quorumFsync, quorumMemory)},
 		{"history", "N", "10", "number of messages that a room keeps for clients that reconnect, 1 to 1000", false,
 			number(func(c *config) *int { return &c.history }, 1, 1000)},
 		{"update", "DURATION", "3s", "time between update events; 0 sends none", false,
@@ -148,7 +148,7 @@ func readyFD(c *config, value string) error {
 // The kinds of durability.
 const (
 	fsync        = "fsync"
-	memory       = "memory"
+	inMemory     = "memory"
 	quorumFsync  = "quorum-fsync"
 	quorumMemory = "quorum-memory"
 )

@@ -96,13 +96,13 @@ groups:
             --sink-bytes is the maximum size of the queue.
 
       - alert: ParlorMemoryFull
-        expr: increase(parlor_replica_no_memory_total[5m]) > 0
+        expr: increase(parlor_replica_no_memory_total[5m]) > 0 or increase(parlor_memory_refused_total[5m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The rooms of {{ $labels.instance }} use all the memory that they are allowed."
+          summary: "{{ $labels.instance }} has too little memory for its rooms and streams."
           action: >-
-            Requests for more rooms are refused until other rooms go to sleep. Give the nodes more memory, add a node,
+            It refuses new streams, new rooms and large requests. Give the nodes more memory, add a node,
             or shorten --idle or --history.
 
       - alert: ParlorStreamsAtLimit

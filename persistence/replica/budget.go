@@ -4,12 +4,15 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // Budget limits the memory that rooms use, in bytes. Any goroutine may call its methods. A nil
 // *Budget has no limit.
 type Budget struct {
 	limit int64
+	guard *memory.Guard
 	low   chan struct{} // of capacity 1; holds a token if a room waits for memory
 	used  atomic.Int64
 	size  atomic.Int64 // how much memory a room is expected to need, before it has been read
@@ -32,12 +35,13 @@ const (
 	checkMemory   = 20 * time.Millisecond
 )
 
-// NewBudget returns a budget of limit bytes, or nil for 0.
-func NewBudget(limit int64) *Budget {
+// NewBudget returns a budget of limit bytes, or nil for 0. If the guard finds that the whole process
+// is short of memory, so is the budget.
+func NewBudget(limit int64, guard *memory.Guard) *Budget {
 	if limit == 0 {
 		return nil
 	}
-	return &Budget{limit: limit, low: make(chan struct{}, 1)}
+	return &Budget{limit: limit, guard: guard, low: make(chan struct{}, 1)}
 }
 
 // Add adds to the bytes that are used; a negative n gives bytes back.
@@ -61,7 +65,9 @@ func (b *Budget) free() float64 {
 	if b == nil {
 		return math.Inf(1)
 	}
-	return 1 - float64(b.used.Load())/float64(b.limit)
+	// This is freeToOwn at the level Short, and 0 at Exhausted.
+	ofProcess := freeToOwn * float64((memory.Exhausted-b.guard.Used())/(memory.Exhausted-memory.Short))
+	return min(ofProcess, 1-float64(b.used.Load())/float64(b.limit))
 }
 
 // Low returns a channel that has a token when a room waits for memory. The receiver should remove

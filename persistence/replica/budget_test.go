@@ -26,7 +26,7 @@ func TestBudget(t *testing.T) {
 		{1000, 0, false, false},
 		{2000, 0, false, false},
 	} {
-		b := NewBudget(1000)
+		b := NewBudget(1000, nil)
 		b.Add(c.used)
 		if rest := b.IdleTimeout(time.Minute).Round(time.Second); rest != c.rest {
 			t.Errorf("with %d used a room may rest for %v, want %v", c.used, rest, c.rest)
@@ -48,7 +48,7 @@ func TestBudget(t *testing.T) {
 // TestBudgetWait checks that a room that waits for memory gets it when other rooms give memory
 // back.
 func TestBudgetWait(t *testing.T) {
-	b := NewBudget(1000)
+	b := NewBudget(1000, nil)
 	b.Add(999)
 	var looks atomic.Int32
 	got := b.Wait(nil, func() bool {
@@ -65,7 +65,7 @@ func TestBudgetWait(t *testing.T) {
 // TestBudgetReserve checks that rooms which are read at the same time don't use more memory than there
 // is, once it is known how large they are.
 func TestBudgetReserve(t *testing.T) {
-	b := NewBudget(1000)
+	b := NewBudget(1000, nil)
 	if b.Moves() < 100 {
 		t.Errorf("%d small rooms may be handed over at the same time", b.Moves())
 	}

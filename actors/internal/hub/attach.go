@@ -177,8 +177,13 @@ func (h *hub) forsaken(patience time.Duration) {
 		return
 	}
 	h.since = time.Now()
+	h.sendAwayLocked(fanout.ReasonLost)
+}
+
+// sendAwayLocked closes all streams of the room, and tells their clients to come back.
+func (h *hub) sendAwayLocked(reason fanout.Reason) {
 	for _, f := range h.feeds {
-		f.each(func(s *session) { s.stream.Close(appendUnavailable(nil, h.key.Name), fanout.ReasonLost) })
+		f.each(func(s *session) { s.stream.Close(appendUnavailable(nil, h.key.Name), reason) })
 	}
 }
 

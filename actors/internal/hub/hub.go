@@ -45,6 +45,7 @@ type hub struct {
 	members      map[uint64]*session // streams on the room that get nothing from it, by id
 	watch        watch
 	cooling      bool // the last StreamChanges is less than tellEvery ago
+	shed         bool // its streams were closed to free memory, so it does not linger
 	gone         bool // removed from hubs
 }
 

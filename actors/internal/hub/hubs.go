@@ -101,10 +101,13 @@ func (h *hub) hold() {
 func (hs *Hubs) release(h *hub) {
 	h.mu.Lock()
 	h.refs--
-	idle := h.refs == 0
+	idle, linger := h.refs == 0, hs.cfg.Linger
+	if h.shed {
+		linger = 0
+	}
 	h.mu.Unlock()
 	if idle {
-		time.AfterFunc(hs.cfg.Linger, func() { hs.remove(h) })
+		time.AfterFunc(linger, func() { hs.remove(h) })
 	}
 }
 

@@ -259,6 +259,15 @@ func (s *Waiting) Cancel() {
 	s.session.release()
 }
 
+// Undo is Cancel without a call of Request.Closed, as if Subscribe had failed.
+func (s *Waiting) Undo() {
+	s.session.closed = nil
+	s.Cancel()
+}
+
+// Bytes returns the memory of what the stream begins with.
+func (s *Waiting) Bytes() int { return cap(s.opening) }
+
 // session is an open stream of this node.
 type session struct {
 	subscriber Listener // never changes once the session is in its feed

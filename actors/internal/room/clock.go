@@ -28,7 +28,7 @@ func (rs *Rooms) watch() {
 			return
 		case <-look:
 			due := rs.wakeForAlarms()
-			if rs.freeMemory() || rs.cfg.Replicas != nil || due < alarmLook {
+			if rs.FreeMemory() || rs.cfg.Replicas != nil || due < alarmLook {
 				look = tick.Next(alarmLook)
 			} else {
 				look = time.After(due)
@@ -36,7 +36,7 @@ func (rs *Rooms) watch() {
 		case <-rs.slept:
 			look = tick.Next(alarmLook)
 		case <-rs.cfg.Budget.Low():
-			rs.freeMemory()
+			rs.FreeMemory()
 			look = tick.Next(alarmLook)
 		}
 	}
@@ -68,9 +68,9 @@ func (rs *Rooms) wakeForAlarms() (next time.Duration) {
 	return next
 }
 
-// freeMemory reports whether there is too little memory. If so, it asks rooms that nobody uses to
+// FreeMemory reports whether there is too little memory. If so, it asks rooms that nobody uses to
 // go to sleep earlier.
-func (rs *Rooms) freeMemory() bool {
+func (rs *Rooms) FreeMemory() bool {
 	idle := rs.cfg.Budget.IdleTimeout(rs.cfg.Idle)
 	if idle == rs.cfg.Idle {
 		return false

@@ -1,50 +1,80 @@
 package room
 
-import "sync/atomic"
+import "sync"
 
 const (
 	// turnsInARow is how many messages a room takes before others may run.
 	turnsInARow = 300
 	// keptWorkers is how many goroutines of a dispatcher wait for work.
 	keptWorkers = 32
+	// maxWorkers bounds the memory for stacks when all rooms get a message at once, for example
+	// because they have to go to sleep.
+	maxWorkers = 512
 )
 
 // dispatcher runs the mailboxes of the rooms. It keeps some of its goroutines, because the stack of
 // a new one has to grow in almost every turn, which takes longer than the turn's own work.
 type dispatcher struct {
-	next    chan func()
-	stop    chan struct{}
-	waiting atomic.Int32 // goroutines
+	mu sync.Mutex
+	// Guarded by mu.
+	queue   []func()  // mailboxes that wait for a worker; at most one for each room
+	queued  sync.Cond // wakes idle workers
+	workers int
+	idle    int // workers that wait, and have not been woken
+	closed  bool
 }
 
-func newDispatcher(stop chan struct{}) *dispatcher {
-	return &dispatcher{next: make(chan func()), stop: stop}
+func newDispatcher() *dispatcher {
+	d := new(dispatcher)
+	d.queued.L = &d.mu
+	return d
 }
 
 // Schedule runs a mailbox until it is empty. It does not block.
 func (d *dispatcher) Schedule(run func()) {
-	select {
-	case d.next <- run:
-	default:
-		go d.work(run)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.queue = append(d.queue, run)
+	switch {
+	case d.idle > 0:
+		d.idle--
+		d.queued.Signal()
+	case d.workers < maxWorkers:
+		d.workers++
+		go d.work()
 	}
 }
 
 // Throughput implements actor.Dispatcher.
 func (d *dispatcher) Throughput() int { return turnsInARow }
 
-func (d *dispatcher) work(run func()) {
-	for {
+func (d *dispatcher) work() {
+	for run := d.next(); run != nil; run = d.next() {
 		run()
-		if d.waiting.Add(1) > keptWorkers {
-			d.waiting.Add(-1)
-			return
-		}
-		select {
-		case run = <-d.next:
-			d.waiting.Add(-1)
-		case <-d.stop:
-			return
-		}
 	}
+}
+
+// next waits for a mailbox. It returns nil if the worker is not needed any more.
+func (d *dispatcher) next() func() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for len(d.queue) == 0 {
+		if d.closed || d.idle == keptWorkers {
+			d.workers--
+			return nil
+		}
+		d.idle++
+		d.queued.Wait()
+	}
+	run := d.queue[0]
+	d.queue[0], d.queue = nil, d.queue[1:]
+	return run
+}
+
+// close ends the idle workers. Mailboxes are still run after that.
+func (d *dispatcher) close() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.closed, d.idle = true, 0
+	d.queued.Broadcast()
 }

@@ -16,6 +16,9 @@ import (
 func (r *room) fetch(m message, c *rpc.Call) {
 	q := &request{waiters: []waiter{{answer: m.from}}}
 	q.entry, q.by = callEntry(c, r.now())
+	if c.Caller == "" { // another room may be moving its data here to free memory
+		q.bytes = len(c.Body)
+	}
 	if r.run.has.Fetch == nil {
 		q.fail(rpc.ErrNoFetch)
 		return

@@ -6,13 +6,14 @@ import (
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
 // publish accepts a message as it is, or passes it to the room's code.
 func (r *room) publish(m message, p *rpc.Publish) {
 	now := r.now()
 	to := hub.Target{Client: p.Client, User: p.User}
-	q := &request{waiters: []waiter{{answer: m.from}}, publish: &published{to: to}}
+	q := &request{waiters: []waiter{{answer: m.from}}, publish: &published{to: to}, bytes: len(p.Body)}
 	if to.Everybody() {
 		q.entry, q.by = publishEntry(p, now)
 	}
@@ -141,6 +142,7 @@ type request struct {
 	waiters []waiter
 	entry   *persistence.KeyEntry // remembers the request; nil if it has no name
 	by      naming
+	bytes   int // that a client wants to add to the room
 
 	publish *published // set if the request publishes a message
 	reply   *rpc.Reply // answer to a call, when there is one
@@ -253,7 +255,7 @@ func (r *room) admit(q *request) error {
 	switch {
 	case !r.order.reachable(): // an immediate refusal is better than an unknown outcome
 		return rpc.ErrUnavailable
-	case r.order.full(), len(r.tasks) >= r.cfg.Mailbox:
+	case r.order.full(), len(r.tasks) >= r.cfg.Mailbox, q.bytes > 0 && !r.cfg.Guard.Below(memory.LevelFor(q.bytes)):
 		return rpc.ErrOverloaded
 	case q.entry != nil && q.by == byKey && r.keys.exhausted(len(r.asking), q.entry.Time):
 		return rpc.ErrKeysExhausted

@@ -37,7 +37,7 @@ func openRooms(t *testing.T, behaviour Behaviour, change func(*Config)) *Rooms {
 		Window: 1000, Mailbox: 1000, Idle: time.Minute,
 		Limits: Limits{Message: 1 << 16, Events: 100, Calls: 100, CallChain: 10, Answer: 1 << 20, Header: 1 << 14, Remembered: 1 << 14, Held: 100, Subscribers: 100, Work: 16, Alarms: 100},
 		Actors: actors.Root, Place: rebalance.NewPlacement("n1", cluster.Alone("n1")), Store: store, Committer: committer,
-		Budget: replica.NewBudget(0), Sinks: delivery.NewSinks(delivery.Config{}),
+		Budget: replica.NewBudget(0, nil), Sinks: delivery.NewSinks(delivery.Config{}),
 		SendToHubs: func(map[string]uint64, persistence.RoomKey, any) {}, Logger: slog.New(slog.DiscardHandler),
 		Metrics: Metrics{
 			Published: counter(), Activations: counter(), Passivations: counter(), Failures: counter(), Truncated: counter(),

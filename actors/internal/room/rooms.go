@@ -18,6 +18,7 @@ import (
 	"github.com/parlor-sse/parlor/actors/internal/rebalance"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/memory"
 	"github.com/parlor-sse/parlor/persistence/replica"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	Committer *persistence.Committer
 	Replicas  *replica.Set    // nil without a cluster
 	Budget    *replica.Budget // memory for rooms
+	Guard     *memory.Guard   // memory of the process
 	Sinks     *delivery.Sinks
 
 	// SendToHubs sends a message from a room to hubs. The hubs are given by the names of their
@@ -115,7 +117,7 @@ type Awake struct {
 // New returns the rooms of a node, none of which is awake.
 func New(cfg Config) *Rooms {
 	rs := &Rooms{cfg: cfg, stop: make(chan struct{}), slept: make(chan struct{}, 1), awake: make(map[persistence.RoomKey]*Awake), asleep: make(map[persistence.RoomKey]*subscribers)}
-	rs.turns = newDispatcher(rs.stop)
+	rs.turns = newDispatcher()
 	rs.open = rs.openLocal
 	if cfg.Replicas != nil {
 		rs.open = rs.openReplicated
@@ -300,6 +302,7 @@ func (rs *Rooms) removeLocked(r *Awake, s *subscribers) {
 // Close stops all rooms. No room wakes after that.
 func (rs *Rooms) Close() {
 	close(rs.stop)
+	rs.turns.close()
 	rs.work.Wait()
 	var stopping []actor.Future
 	rs.Each(func(r *Awake) { stopping = append(stopping, rs.cfg.Actors.StopFuture(r.pid)) })

@@ -29,6 +29,7 @@ type server struct {
 	data   string
 	flags  []string
 	limit  int         // maximum number of open files; 0 means the limit of the test
+	memory int         // GOMEMLIMIT in bytes; 0 for none; not together with limit
 	tls    *tls.Config // configuration for clients; nil without TLS
 	log    string      // file for the output of the process; if empty, Process keeps the output
 	token  string      // sent with each request; may be empty
@@ -67,6 +68,11 @@ func launch(t *testing.T, like server) *server {
 	if s.limit > 0 {
 		n.Wrap = func(args []string) []string {
 			return append([]string{"/bin/sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, s.limit)}, args...)
+		}
+	}
+	if s.memory > 0 {
+		n.Wrap = func(args []string) []string {
+			return append([]string{"env", fmt.Sprint("GOMEMLIMIT=", s.memory)}, args...)
 		}
 	}
 	if err := n.Start(proctest.Patient(t)); err != nil {
