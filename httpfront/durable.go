@@ -27,19 +27,26 @@ func (s *Server) hasDurable() bool {
 	return s.rooms.HasKind(durable.KindName) && !slices.ContainsFunc(s.cfg.Routes, taken)
 }
 
-// durableRoutes returns the routes of the protocol, and the list of streams.
-func (s *Server) durableRoutes() []route {
-	routes := s.listRoutes()
+// durableAPI answers the requests about Durable Streams. Tokens, limits and errors are those of its
+// server.
+type durableAPI struct {
+	server *Server
+	feeds  feeds // of the streams that clients follow
+}
+
+// routes returns the routes of the protocol, and the list of streams.
+func (d *durableAPI) routes() []route {
+	routes := d.listRoutes()
 	about := "Durable Streams: append with POST, and read from any offset"
 	for _, method := range []string{
 		fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete,
 	} {
 		r := route{
-			method: method, pattern: durablePath + "{path...}", handle: s.durable, about: about,
+			method: method, pattern: durablePath + "{path...}", handle: d.pass, about: about,
 			answers: typeAny, maxBody: actors.MaxBody, customCode: true,
 		}
 		if method == fasthttp.MethodGet {
-			r.handle, r.answers = s.readDurable, typeStream // or the data itself
+			r.handle, r.answers = d.read, typeStream // or the data itself
 		}
 		routes = append(routes, r)
 		about = ""
@@ -57,30 +64,30 @@ const (
 const exposedDurable = "ETag, Stream-Next-Offset, Stream-Up-To-Date, Stream-Closed, Stream-Cursor, Stream-TTL, Stream-Expires-At, " +
 	"Producer-Epoch, Producer-Seq, Producer-Expected-Seq, Producer-Received-Seq"
 
-// beginDurable sets the headers that every answer about a stream has.
-func (s *Server) beginDurable(h *fasthttp.ResponseHeader) {
+// begin sets the headers that every answer about a stream has.
+func (d *durableAPI) begin(h *fasthttp.ResponseHeader) {
 	h.Set(headerResourcePolicy, crossOrigin)
-	if s.cors.origins != nil {
+	if d.server.cors.origins != nil {
 		h.Set(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders+", "+exposedDurable)
 	}
 }
 
-// durable answers all requests to a stream that do not read its data.
-func (s *Server) durable(rq *request) error {
-	s.beginDurable(&rq.ctx.Response.Header)
+// pass passes a request that reads no data on to the room of its stream.
+func (d *durableAPI) pass(rq *request) error {
+	d.begin(&rq.ctx.Response.Header)
 	want := accessPublish
 	if rq.ctx.IsHead() {
 		want = accessSubscribe
 	}
-	path, room, err := s.durableRoom(rq, want)
+	path, room, err := d.roomOf(rq, want)
 	if err != nil {
 		return err
 	}
 	if want == accessPublish {
-		if err := s.limitSender(rq); err != nil {
+		if err := d.server.limitSender(rq); err != nil {
 			return err
 		}
-		if err := s.limitRoom(room); err != nil {
+		if err := d.server.limitRoom(room); err != nil {
 			return err
 		}
 	}
@@ -93,18 +100,18 @@ func (s *Server) durable(rq *request) error {
 		c.Header.Set(durable.HeaderPath, path)
 	}
 	if from := c.Header.Get("Stream-Forked-From"); from != "" {
-		source, err := s.durableSource(rq, from)
+		source, err := d.forkSource(rq, from)
 		if err != nil {
 			return err
 		}
 		c.Header.Set(durable.HeaderForkedRoom, source.Name)
 	}
-	reply, err := s.callDurable(s.ctx, c)
+	reply, err := d.call(d.server.ctx, c)
 	if err != nil {
 		return err
 	}
 	if want == accessPublish && len(c.Body) > 0 && reply.Status < 300 {
-		s.metrics.appendedTo(len(c.Body))
+		d.server.metrics.appendedTo(len(c.Body))
 	}
 	if reply.Status == http.StatusCreated {
 		location := url.URL{Path: durablePath + path}
@@ -122,14 +129,14 @@ func (rq *request) origin() string {
 	return scheme + "://" + string(rq.target.host)
 }
 
-// durableRoom returns the path of the request's stream and its room, if the client has this access to
+// roomOf returns the path of the request's stream and its room, if the client has this access to
 // it.
-func (s *Server) durableRoom(rq *request, want access) (string, persistence.RoomKey, error) {
+func (d *durableAPI) roomOf(rq *request, want access) (string, persistence.RoomKey, error) {
 	path, ok := unescape(string(rq.value("path")), false)
 	if !ok || !isDurablePath(path) {
 		return "", persistence.RoomKey{}, errNotFound
 	}
-	room, err := s.authorizeDurable(rq, want, path)
+	room, err := d.server.authorizeDurable(rq, want, path)
 	return path, room, err
 }
 
@@ -148,23 +155,23 @@ func (s *Server) authorizeDurable(rq *request, want access, path string) (persis
 	return durable.StreamRoom(path), nil
 }
 
-// durableSource returns the room of the stream that a fork continues. The client has to be allowed
+// forkSource returns the room of the stream that a fork continues. The client has to be allowed
 // to read it.
-func (s *Server) durableSource(rq *request, from string) (persistence.RoomKey, error) {
+func (d *durableAPI) forkSource(rq *request, from string) (persistence.RoomKey, error) {
 	u, err := url.Parse(from)
 	if err != nil || !strings.HasPrefix(u.Path, durablePath) || u.Path == durablePath {
 		return persistence.RoomKey{}, errForkSource
 	}
-	return s.authorizeDurable(rq, accessSubscribe, strings.TrimPrefix(u.Path, durablePath))
+	return d.server.authorizeDurable(rq, accessSubscribe, strings.TrimPrefix(u.Path, durablePath))
 }
 
 var errForkSource = refusal{status: 400, code: "invalid_header", message: "Stream-Forked-From is the path of a stream on this server, such as " + durablePath + "chat."}
 
-// callDurable sends a request to a stream.
-func (s *Server) callDurable(ctx context.Context, c actors.Call) (actors.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Patience+s.callLimit(c.Room.Kind))
+// call sends a request to a stream.
+func (d *durableAPI) call(ctx context.Context, c actors.Call) (actors.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.server.cfg.Patience+d.server.callLimit(c.Room.Kind))
 	defer cancel()
-	reply, err := s.rooms.Call(ctx, c)
+	reply, err := d.server.rooms.Call(ctx, c)
 	reads := c.Method == http.MethodGet || c.Method == http.MethodHead
 	switch {
 	case err == nil:
@@ -176,39 +183,39 @@ func (s *Server) callDurable(ctx context.Context, c actors.Call) (actors.Reply, 
 }
 
 // readPiece reads a stream from an offset on.
-func (s *Server) readPiece(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
-	return readInMemory(s.cfg.Guard, func() (durable.Piece, int, error) {
-		p, err := durable.Read(ctx, s.callDurable, room, offset)
+func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
+	return readInMemory(d.server.cfg.Guard, func() (durable.Piece, int, error) {
+		p, err := durable.Read(ctx, d.call, room, offset)
 		return p, len(p.Data), err
 	})
 }
 
-// readDurable answers GET: with the data that there is, or also with what comes.
-func (s *Server) readDurable(rq *request) error {
+// read answers GET: with the data that there is, or also with what comes.
+func (d *durableAPI) read(rq *request) error {
 	h := &rq.ctx.Response.Header
-	s.beginDurable(h)
+	d.begin(h)
 	offset, live, err := durableQuery(rq)
 	if err != nil {
 		return err
 	}
-	if err := s.redeem(rq); err != nil && live == liveSSE {
-		return s.refuseStream(rq, s.durableHeadKey(rq), err)
+	if err := d.server.redeem(rq); err != nil && live == liveSSE {
+		return d.server.refuseStream(rq, d.server.durableHeadKey(rq), err)
 	} else if err != nil {
 		return err
 	}
-	_, room, err := s.durableRoom(rq, accessSubscribe)
+	_, room, err := d.roomOf(rq, accessSubscribe)
 	if err != nil {
 		return err
 	}
 	if live == liveSSE {
-		return s.followDurable(rq, room, offset)
+		return d.follow(rq, room, offset)
 	}
-	p, err := s.readPiece(s.ctx, room, offset)
+	p, err := d.readPiece(d.server.ctx, room, offset)
 	if err != nil {
 		return err
 	}
 	if live == livePoll {
-		return s.pollDurable(rq, room, p)
+		return d.poll(rq, room, p)
 	}
 	describePiece(h, &p)
 	if offset == durable.Now {
@@ -222,14 +229,14 @@ func (s *Server) readDurable(rq *request) error {
 			return nil
 		}
 	}
-	s.answerPiece(rq, &p)
+	d.answerPiece(rq, &p)
 	return nil
 }
 
 // answerPiece answers with the data of a piece.
-func (s *Server) answerPiece(rq *request, p *durable.Piece) {
+func (d *durableAPI) answerPiece(rq *request, p *durable.Piece) {
 	data := p.Body()
-	s.metrics.read.Add(float64(len(data)))
+	d.server.metrics.read.Add(float64(len(data)))
 	rq.ctx.Response.SetBodyRaw(data)
 }
 
@@ -254,25 +261,25 @@ func describePiece(h *fasthttp.ResponseHeader, p *durable.Piece) {
 	}
 }
 
-// pollDurable answers with the piece, or if it is empty, waits for data.
-func (s *Server) pollDurable(rq *request, room persistence.RoomKey, p durable.Piece) error {
+// poll answers with the piece, or if it is empty, waits for data.
+func (d *durableAPI) poll(rq *request, room persistence.RoomKey, p durable.Piece) error {
 	cursor, err := rq.query.one("cursor")
 	if err != nil {
 		return err
 	}
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, cacheNever)
-	ctx, cancel := context.WithTimeout(s.ctx, pollTime)
+	ctx, cancel := context.WithTimeout(d.server.ctx, pollTime)
 	defer cancel()
 	for len(p.Data) == 0 && !p.Closed {
-		err := s.waitDurable(ctx, room, p.Last)
+		err := d.wait(ctx, room, p.Last)
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
 		if err != nil {
 			break
 		}
-		if p, err = s.readPiece(s.ctx, room, p.To); err != nil {
+		if p, err = d.readPiece(d.server.ctx, room, p.To); err != nil {
 			return err
 		}
 	}
@@ -284,7 +291,7 @@ func (s *Server) pollDurable(rq *request, room persistence.RoomKey, p durable.Pi
 		rq.ctx.SetStatusCode(http.StatusNoContent)
 		return nil
 	}
-	s.answerPiece(rq, &p)
+	d.answerPiece(rq, &p)
 	return nil
 }
 
@@ -294,17 +301,17 @@ type live interface {
 	NewFeed() *actors.Feed
 }
 
-func (s *Server) live() (live, error) {
-	rooms, ok := s.rooms.(live)
+func (d *durableAPI) live() (live, error) {
+	rooms, ok := d.server.rooms.(live)
 	if !ok {
 		return nil, errors.New("the rooms have no live reads")
 	}
 	return rooms, nil
 }
 
-// waitDurable waits until the stream has changed.
-func (s *Server) waitDurable(ctx context.Context, room persistence.RoomKey, last string) error {
-	rooms, err := s.live()
+// wait waits until the stream has changed.
+func (d *durableAPI) wait(ctx context.Context, room persistence.RoomKey, last string) error {
+	rooms, err := d.live()
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type feeds struct {
 // renders each piece once.
 type feed struct {
 	// Static after construction.
-	server *Server
+	api    *durableAPI
 	room   persistence.RoomKey
 	out    *actors.Feed
 	ctx    context.Context // ends with the last client
@@ -41,21 +41,21 @@ type feed struct {
 }
 
 // feedOf returns the feed of a stream, and holds it.
-func (s *Server) feedOf(room persistence.RoomKey) (*feed, error) {
-	rooms, err := s.live()
+func (d *durableAPI) feedOf(room persistence.RoomKey) (*feed, error) {
+	rooms, err := d.live()
 	if err != nil {
 		return nil, err
 	}
-	s.feeds.mu.Lock()
-	defer s.feeds.mu.Unlock()
-	f := s.feeds.byRoom[room]
+	d.feeds.mu.Lock()
+	defer d.feeds.mu.Unlock()
+	f := d.feeds.byRoom[room]
 	if f == nil {
-		f = &feed{server: s, room: room, out: rooms.NewFeed()}
-		f.ctx, f.cancel = context.WithCancel(s.ctx)
-		if s.feeds.byRoom == nil {
-			s.feeds.byRoom = make(map[persistence.RoomKey]*feed)
+		f = &feed{api: d, room: room, out: rooms.NewFeed()}
+		f.ctx, f.cancel = context.WithCancel(d.server.ctx)
+		if d.feeds.byRoom == nil {
+			d.feeds.byRoom = make(map[persistence.RoomKey]*feed)
 		}
-		s.feeds.byRoom[room] = f
+		d.feeds.byRoom[room] = f
 	}
 	f.refs++
 	return f, nil
@@ -63,8 +63,8 @@ func (s *Server) feedOf(room persistence.RoomKey) (*feed, error) {
 
 // release ends a hold.
 func (f *feed) release() {
-	f.server.feeds.mu.Lock()
-	defer f.server.feeds.mu.Unlock()
+	f.api.feeds.mu.Lock()
+	defer f.api.feeds.mu.Unlock()
 	if f.refs--; f.refs == 0 {
 		f.removeLocked()
 		f.cancel()
@@ -73,7 +73,7 @@ func (f *feed) release() {
 
 // removeLocked makes new clients get a new feed.
 func (f *feed) removeLocked() {
-	if all := f.server.feeds.byRoom; all[f.room] == f {
+	if all := f.api.feeds.byRoom; all[f.room] == f {
 		delete(all, f.room)
 	}
 }
@@ -87,7 +87,7 @@ func (f *feed) join(offset, cursor string) (p durable.Piece, place uint64, joine
 		if place, begin, err = f.reserve(cursor); err != nil {
 			return p, 0, false, err
 		}
-		if p, err = f.server.readPiece(f.server.ctx, f.room, offset); err != nil || p.Closed {
+		if p, err = f.api.readPiece(f.api.server.ctx, f.room, offset); err != nil || p.Closed {
 			break
 		}
 		if begin == "" {
@@ -156,9 +156,9 @@ func (f *feed) run() {
 		}
 		last, closed = f.state()
 	}
-	f.server.feeds.mu.Lock()
+	f.api.feeds.mu.Lock()
 	f.removeLocked()
-	f.server.feeds.mu.Unlock()
+	f.api.feeds.mu.Unlock()
 	f.out.Close(closed)
 }
 
@@ -172,7 +172,7 @@ func (f *feed) state() (last string, closed bool) {
 func (f *feed) wait(last string) error {
 	for {
 		quiet, cancel := context.WithTimeout(f.ctx, quietTime)
-		err := f.server.waitDurable(quiet, f.room, last)
+		err := f.api.wait(quiet, f.room, last)
 		silent := quiet.Err() != nil
 		cancel()
 		if err == nil || !silent || f.ctx.Err() != nil {
@@ -192,18 +192,18 @@ func (f *feed) advance() error {
 	if closed {
 		return nil
 	}
-	p, err := f.server.readPiece(f.ctx, f.room, at)
+	p, err := f.api.readPiece(f.ctx, f.room, at)
 	if err != nil {
 		return err
 	}
-	f.server.feeds.mu.Lock()
+	f.api.feeds.mu.Lock()
 	clients := f.refs
-	f.server.feeds.mu.Unlock()
+	f.api.feeds.mu.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(p.Data) > 0 || p.Closed {
 		events := renderPiece(&p, strconv.FormatInt(f.cursor, 10))
-		f.server.metrics.read.Add(float64(clients * len(events)))
+		f.api.server.metrics.read.Add(float64(clients * len(events)))
 		f.out.Append(events)
 	}
 	if f.at, f.closed = p.To, p.Closed; p.UpToDate {

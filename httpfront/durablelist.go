@@ -11,12 +11,12 @@ import (
 
 // listRoutes returns the route for the list of streams, which is not part of the protocol. If the program
 // has a route of its own at this path, that one stays.
-func (s *Server) listRoutes() []route {
+func (d *durableAPI) listRoutes() []route {
 	list := route{
-		method: fasthttp.MethodGet, pattern: "/streams", handle: s.listStreams, query: streamListParams, needs: Everything,
+		method: fasthttp.MethodGet, pattern: "/streams", handle: d.listStreams, query: streamListParams, needs: Everything,
 		about: "Paths of the Durable Streams", answers: typeJSON,
 	}
-	if slices.ContainsFunc(s.cfg.Routes, func(r Route) bool { return r.Pattern == list.pattern }) {
+	if slices.ContainsFunc(d.server.cfg.Routes, func(r Route) bool { return r.Pattern == list.pattern }) {
 		return nil
 	}
 	return []route{list}
@@ -28,8 +28,8 @@ var errLongPath = refusal{
 
 // listStreams answers with a page of the streams of the cluster. The client has to be allowed to read all
 // streams, and not only to list rooms.
-func (s *Server) listStreams(rq *request) error {
-	if _, err := s.authorizeDurable(rq, accessSubscribe, "\x00"); err != nil { // which only the pattern * matches
+func (d *durableAPI) listStreams(rq *request) error {
+	if _, err := d.server.authorizeDurable(rq, accessSubscribe, "\x00"); err != nil { // which only the pattern * matches
 		return err
 	}
 	limit, err := rq.query.number("limit", pageMax, pageDefault)
@@ -47,7 +47,7 @@ func (s *Server) listStreams(rq *request) error {
 	if len(prefix) > durable.MaxPath || len(after) > durable.MaxPath {
 		return errLongPath
 	}
-	paths, next, err := s.subscriptions().List(s.ctx, prefix, after, max(1, limit))
+	paths, next, err := d.subscriptions().List(d.server.ctx, prefix, after, max(1, limit))
 	if err != nil {
 		return err
 	}

@@ -25,24 +25,24 @@ const (
 	quietTime  = 15 * time.Second // after which a silent event stream gets a comment
 )
 
-// followDurable answers with an event stream that has the data from an offset on, and then what is
+// follow answers with an event stream that has the data from an offset on, and then what is
 // appended.
-func (s *Server) followDurable(rq *request, room persistence.RoomKey, offset string) error {
+func (d *durableAPI) follow(rq *request, room persistence.RoomKey, offset string) error {
 	cursor, err := rq.query.one("cursor")
 	if err != nil {
 		return err
 	}
-	key := s.durableHeadKey(rq)
-	f, err := s.beginFollowing(rq, room, offset, cursor)
+	key := d.server.durableHeadKey(rq)
+	f, err := d.beginFollowing(rq, room, offset, cursor)
 	if err != nil {
-		return s.refuseStream(rq, key, err)
+		return d.server.refuseStream(rq, key, err)
 	}
 	if f.piece.Closed && len(f.piece.Data) == 0 && len(rq.ctx.Request.Header.Peek(headerLastID)) > 0 {
 		f.close()
 		rq.ctx.SetStatusCode(http.StatusNoContent) // keeps an EventSource from coming back again and again
 		return nil
 	}
-	headers := append(streamHeaders(key, s.cors.headers(key.origin)),
+	headers := append(streamHeaders(key, d.server.cors.headers(key.origin)),
 		header{headerNosniff, "nosniff"}, header{headerResourcePolicy, crossOrigin}, header{fasthttp.HeaderAccessControlExposeHeaders, headerEncoding})
 	if !isText(f.piece.Type) {
 		headers = append(headers, header{headerEncoding, "base64"})
@@ -73,21 +73,21 @@ type follower struct {
 }
 
 // beginFollowing counts the client against the limits, and reads what it begins with.
-func (s *Server) beginFollowing(rq *request, room persistence.RoomKey, offset, cursor string) (*follower, error) {
+func (d *durableAPI) beginFollowing(rq *request, room persistence.RoomKey, offset, cursor string) (*follower, error) {
 	if err := checkExpiry(rq.claims, time.Now()); err != nil {
 		return nil, err
 	}
-	release, err := s.reserve(rq)
+	release, err := d.server.reserve(rq)
 	if err != nil {
 		return nil, err
 	}
-	if release, err = s.reserveIn([]persistence.RoomKey{room}, release); err != nil {
+	if release, err = d.server.reserveIn([]persistence.RoomKey{room}, release); err != nil {
 		release()
 		return nil, err
 	}
-	s.metrics.readers.Add(1)
-	f := &follower{close: chain(func() { s.metrics.readers.Add(-1) }, release), cursor: cursor}
-	if f.feed, err = s.feedOf(room); err == nil {
+	d.server.metrics.readers.Add(1)
+	f := &follower{close: chain(func() { d.server.metrics.readers.Add(-1) }, release), cursor: cursor}
+	if f.feed, err = d.feedOf(room); err == nil {
 		f.close = chain(f.feed.release, f.close)
 		err = f.read(offset)
 	}
@@ -118,7 +118,7 @@ func (f *follower) run(conn net.Conn) {
 	}
 	_ = conn.SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which the feed notices
 	first := renderPiece(&f.piece, durable.Cursor(f.cursor))
-	f.feed.server.metrics.read.Add(float64(len(first)))
+	f.feed.api.server.metrics.read.Add(float64(len(first)))
 	f.feed.out.Attach(f.place, actors.FeedStream{
 		Conn: bareConn(conn), Head: f.head, First: first, Chunks: f.chunked, TTL: max(time.Until(f.end), time.Millisecond), Closed: f.close,
 	})
@@ -126,7 +126,7 @@ func (f *follower) run(conn net.Conn) {
 
 // send sends the piece to a client that has not joined the feed.
 func (f *follower) send(conn net.Conn) bool {
-	if conn.SetWriteDeadline(time.Now().Add(f.feed.server.cfg.WriteTimeout)) != nil {
+	if conn.SetWriteDeadline(time.Now().Add(f.feed.api.server.cfg.WriteTimeout)) != nil {
 		return false
 	}
 	out := bytes.NewBuffer(f.head)
@@ -137,7 +137,7 @@ func (f *follower) send(conn net.Conn) bool {
 	}
 	_, _ = body.Write(renderPiece(&f.piece, durable.Cursor(f.cursor))) // writing to memory does not fail
 	n, err := conn.Write(out.Bytes())
-	f.feed.server.metrics.read.Add(float64(n))
+	f.feed.api.server.metrics.read.Add(float64(n))
 	return err == nil
 }
 

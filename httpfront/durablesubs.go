@@ -20,32 +20,32 @@ const maxSubscriptionBody = 256 << 10
 
 // subscriptionRoutes returns the routes for subscriptions to durable streams. Workers report with the
 // token of their wake, which is no token of this server.
-func (s *Server) subscriptionRoutes() []route {
+func (d *durableAPI) subscriptionRoutes() []route {
 	get, put, post, remove := fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete
 	one := durablePath + durable.SubscriptionsURL + "{id}"
 	routes := []route{
-		{method: get, pattern: durablePath + durable.KeysURL, handle: s.subscriptionKeys, public: true},
-		{method: put, pattern: one, handle: s.createSubscription, needs: Authenticated, about: "Subscriptions to Durable Streams: wake a worker when there is something new"},
-		{method: get, pattern: one, handle: s.describeSubscription, needs: Authenticated},
-		{method: remove, pattern: one, handle: s.deleteSubscription, needs: Authenticated},
-		{method: post, pattern: one + "/streams", handle: s.addStreams, needs: Authenticated},
-		{method: remove, pattern: one + "/streams/{path...}", handle: s.removeStream, needs: Authenticated},
-		{method: post, pattern: one + durable.ClaimPath, handle: s.claimWake, needs: Authenticated},
+		{method: get, pattern: durablePath + durable.KeysURL, handle: d.subscriptionKeys, public: true},
+		{method: put, pattern: one, handle: d.createSubscription, needs: Authenticated, about: "Subscriptions to Durable Streams: wake a worker when there is something new"},
+		{method: get, pattern: one, handle: d.describeSubscription, needs: Authenticated},
+		{method: remove, pattern: one, handle: d.deleteSubscription, needs: Authenticated},
+		{method: post, pattern: one + "/streams", handle: d.addStreams, needs: Authenticated},
+		{method: remove, pattern: one + "/streams/{path...}", handle: d.removeStream, needs: Authenticated},
+		{method: post, pattern: one + durable.ClaimPath, handle: d.claimWake, needs: Authenticated},
 	}
 	for _, path := range []string{durable.CallbackPath, durable.AckPath, durable.ReleasePath} {
-		routes = append(routes, route{method: post, pattern: one + path, public: true, handle: func(rq *request) error { return s.reportWake(rq, path) }})
+		routes = append(routes, route{method: post, pattern: one + path, public: true, handle: func(rq *request) error { return d.reportWake(rq, path) }})
 	}
 	for i := range routes {
 		routes[i].answers, routes[i].maxBody, routes[i].customCode = typeJSON, maxSubscriptionBody, true
 	}
 	return append(routes, route{
-		method: post, pattern: "/streams/signing-keys", handle: s.rotateKey, needs: Everything, answers: typeJSON,
+		method: post, pattern: "/streams/signing-keys", handle: d.rotateKey, needs: Everything, answers: typeJSON,
 		about: "A new key that signs the webhooks of subscriptions",
 	})
 }
 
-func (s *Server) subscriptions() durable.Manager {
-	return durable.Manager{Call: s.callDurable, Wait: s.waitDurable}
+func (d *durableAPI) subscriptions() durable.Manager {
+	return durable.Manager{Call: d.call, Wait: d.wait}
 }
 
 // answerSubscription answers with the reply of a subscription, or refuses the request in the form of the
@@ -65,8 +65,8 @@ func (rq *request) answerSubscription(r actors.Reply, err error) error {
 }
 
 // subscriptionKeys answers with the keys that verify webhooks.
-func (s *Server) subscriptionKeys(rq *request) error {
-	keys, err := s.subscriptions().Keys(s.ctx)
+func (d *durableAPI) subscriptionKeys(rq *request) error {
+	keys, err := d.subscriptions().Keys(d.server.ctx)
 	if err != nil {
 		return err
 	}
@@ -77,11 +77,11 @@ func (s *Server) subscriptionKeys(rq *request) error {
 }
 
 // rotateKey makes the next key that signs webhooks. The client has to be allowed to change all streams.
-func (s *Server) rotateKey(rq *request) error {
-	if _, err := s.authorizeDurable(rq, accessPublish, "\x00"); err != nil { // which only the pattern * matches
+func (d *durableAPI) rotateKey(rq *request) error {
+	if _, err := d.server.authorizeDurable(rq, accessPublish, "\x00"); err != nil { // which only the pattern * matches
 		return err
 	}
-	id, from, err := s.subscriptions().RotateKey(s.ctx)
+	id, from, err := d.subscriptions().RotateKey(d.server.ctx)
 	if err != nil {
 		return err
 	}
@@ -91,8 +91,8 @@ func (s *Server) rotateKey(rq *request) error {
 	}{id, from.UTC()})
 }
 
-func (s *Server) createSubscription(rq *request) error {
-	id, err := s.subscriptionID(rq)
+func (d *durableAPI) createSubscription(rq *request) error {
+	id, err := d.subscriptionID(rq)
 	if err != nil {
 		return err
 	}
@@ -102,54 +102,54 @@ func (s *Server) createSubscription(rq *request) error {
 	if err != nil {
 		return rq.answerSubscription(actors.Reply{}, err)
 	}
-	if !s.mayUse(rq, durable.Scope{Pattern: c.Pattern, Streams: c.Streams, Wake: c.WakeStream}, true) {
+	if !d.mayUse(rq, durable.Scope{Pattern: c.Pattern, Streams: c.Streams, Wake: c.WakeStream}, true) {
 		return accessRefused(rq.claims)
 	}
-	return rq.answerSubscription(s.subscriptions().Create(s.ctx, id, rq.origin()+durablePath, c))
+	return rq.answerSubscription(d.subscriptions().Create(d.server.ctx, id, rq.origin()+durablePath, c))
 }
 
-func (s *Server) describeSubscription(rq *request) error {
-	return s.useSubscription(rq, false, s.subscriptions().Describe)
+func (d *durableAPI) describeSubscription(rq *request) error {
+	return d.useSubscription(rq, false, d.subscriptions().Describe)
 }
 
-func (s *Server) deleteSubscription(rq *request) error {
-	return s.useSubscription(rq, true, s.subscriptions().Delete)
+func (d *durableAPI) deleteSubscription(rq *request) error {
+	return d.useSubscription(rq, true, d.subscriptions().Delete)
 }
 
 // addStreams adds streams to a subscription. The client needs the right to read them, too.
-func (s *Server) addStreams(rq *request) error {
+func (d *durableAPI) addStreams(rq *request) error {
 	paths, err := durable.ParseStreams(rq.ctx.Request.Body())
 	if err != nil {
 		return rq.answerSubscription(actors.Reply{}, err)
 	}
-	if !s.mayUse(rq, durable.Scope{Streams: paths}, true) {
+	if !d.mayUse(rq, durable.Scope{Streams: paths}, true) {
 		return accessRefused(rq.claims)
 	}
-	return s.useSubscription(rq, true, func(ctx context.Context, id, version string) (actors.Reply, error) {
-		return s.subscriptions().AddStreams(ctx, id, version, paths)
+	return d.useSubscription(rq, true, func(ctx context.Context, id, version string) (actors.Reply, error) {
+		return d.subscriptions().AddStreams(ctx, id, version, paths)
 	})
 }
 
-func (s *Server) removeStream(rq *request) error {
+func (d *durableAPI) removeStream(rq *request) error {
 	path, ok := unescape(string(rq.value("path")), false)
 	if !ok || path == "" {
 		return errNotFound
 	}
-	return s.useSubscription(rq, true, func(ctx context.Context, id, version string) (actors.Reply, error) {
-		return s.subscriptions().RemoveStream(ctx, id, version, path)
+	return d.useSubscription(rq, true, func(ctx context.Context, id, version string) (actors.Reply, error) {
+		return d.subscriptions().RemoveStream(ctx, id, version, path)
 	})
 }
 
-func (s *Server) claimWake(rq *request) error {
+func (d *durableAPI) claimWake(rq *request) error {
 	body := bytes.Clone(rq.ctx.Request.Body())
-	return s.useSubscription(rq, false, func(ctx context.Context, id, version string) (actors.Reply, error) {
-		return s.subscriptions().Claim(ctx, id, version, body)
+	return d.useSubscription(rq, false, func(ctx context.Context, id, version string) (actors.Reply, error) {
+		return d.subscriptions().Claim(ctx, id, version, body)
 	})
 }
 
 // reportWake passes on what a worker reports. The room verifies the token of its wake.
-func (s *Server) reportWake(rq *request, path string) error {
-	id, err := s.subscriptionID(rq)
+func (d *durableAPI) reportWake(rq *request, path string) error {
+	id, err := d.subscriptionID(rq)
 	if err != nil {
 		return err
 	}
@@ -159,46 +159,46 @@ func (s *Server) reportWake(rq *request, path string) error {
 		return err
 	}
 	token := string(h.Peek(fasthttp.HeaderAuthorization))
-	return rq.answerSubscription(s.subscriptions().Report(s.ctx, id, path, token, key, bytes.Clone(rq.ctx.Request.Body())))
+	return rq.answerSubscription(d.subscriptions().Report(d.server.ctx, id, path, token, key, bytes.Clone(rq.ctx.Request.Body())))
 }
 
 // subscriptionID returns the id in the path. Too many requests are refused.
-func (s *Server) subscriptionID(rq *request) (string, error) {
+func (d *durableAPI) subscriptionID(rq *request) (string, error) {
 	id, ok := unescape(string(rq.value("id")), false)
 	if !ok || id == "" {
 		return "", errNotFound
 	}
-	return id, s.limitSender(rq)
+	return id, d.server.limitSender(rq)
 }
 
 // useSubscription does something with a subscription that the client may use.
-func (s *Server) useSubscription(rq *request, change bool, do func(ctx context.Context, id, version string) (actors.Reply, error)) error {
-	id, err := s.subscriptionID(rq)
+func (d *durableAPI) useSubscription(rq *request, change bool, do func(ctx context.Context, id, version string) (actors.Reply, error)) error {
+	id, err := d.subscriptionID(rq)
 	if err != nil {
 		return err
 	}
 	version := ""
-	if s.cfg.Auth != nil {
-		scope, err := s.subscriptions().Scope(s.ctx, id)
+	if d.server.cfg.Auth != nil {
+		scope, err := d.subscriptions().Scope(d.server.ctx, id)
 		if err != nil {
 			return rq.answerSubscription(actors.Reply{}, err)
 		}
-		if !s.mayUse(rq, scope, change) { // as if there were none
+		if !d.mayUse(rq, scope, change) { // as if there were none
 			return rq.answerSubscription(actors.Reply{}, durable.ErrNoSubscription)
 		}
 		version = scope.Version
 	}
-	return rq.answerSubscription(do(s.ctx, id, version))
+	return rq.answerSubscription(do(d.server.ctx, id, version))
 }
 
 // mayUse reports whether a client may use a subscription. It has to be allowed to read all that the
 // subscription can follow. To change it, the client has to be allowed to append to the wake stream.
-func (s *Server) mayUse(rq *request, scope durable.Scope, change bool) bool {
-	if s.cfg.Auth == nil {
+func (d *durableAPI) mayUse(rq *request, scope durable.Scope, change bool) bool {
+	if d.server.cfg.Auth == nil {
 		return true
 	}
 	may := func(want access, path string) bool {
-		return s.grants(rq.claims, want, persistence.RoomKey{Kind: durable.KindName, Name: path})
+		return d.server.grants(rq.claims, want, persistence.RoomKey{Kind: durable.KindName, Name: path})
 	}
 	for _, path := range scope.Streams {
 		if !may(accessSubscribe, path) {

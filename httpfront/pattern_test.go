@@ -124,7 +124,8 @@ func TestPatternsMeet(t *testing.T) {
 // subscriptions take their paths from those for durable streams.
 func TestOwnRoutesAgree(t *testing.T) {
 	s := new(Server)
-	table := slices.Concat(s.table(), s.durableRoutes(), s.subscriptionRoutes())
+	d := &durableAPI{server: s}
+	table := slices.Concat(s.table(), d.routes(), d.subscriptionRoutes())
 	for i, r := range table {
 		for _, other := range table[:i] {
 			p, err1 := parsePattern(r.pattern, false)

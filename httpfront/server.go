@@ -44,7 +44,6 @@ type Server struct {
 	kindHint    sync.Once
 
 	notReady     atomic.Pointer[string] // why GET /ready answers 503; nil if it does not
-	feeds        feeds                  // of durable streams that clients follow
 	shuttingDown atomic.Bool            // set by Shutdown: every answer closes its connection
 	busy         atomic.Int64           // requests in progress
 
@@ -84,9 +83,10 @@ func New(cfg Config, rooms Rooms) (*Server, error) {
 	s.limits.guard = cfg.Guard
 	own := s.table()
 	if s.hasDurable() {
-		own = append(own, s.durableRoutes()...)
+		d := &durableAPI{server: s}
+		own = append(own, d.routes()...)
 		if s.rooms.HasKind(durable.SubscriptionKind) {
-			own = append(own, s.subscriptionRoutes()...)
+			own = append(own, d.subscriptionRoutes()...)
 		}
 	}
 	table, err := s.withRoutes(own, cfg.Routes)
