@@ -111,7 +111,7 @@ type RoomInfo struct {
 
 	StoredItems int    `json:"storedItems,omitempty"`
 	StoredBytes int    `json:"storedBytes,omitempty"`
-	Alarm       string `json:"alarm,omitempty"` // when the next alarm rings; may be empty
+	Alarm       string `json:"alarm,omitempty"` // when the next alarm fires; may be empty
 }
 
 // MemberInfo describes a node, as GET /members does.

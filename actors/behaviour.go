@@ -115,7 +115,7 @@ type Message struct {
 	Drop   bool // nobody gets the message; the publisher is told that it was accepted
 }
 
-// AlarmInfo says which alarm rings.
+// AlarmInfo says which alarm fires.
 type AlarmInfo struct {
 	Name       string    // from Storage.Schedule; empty for the alarm of Storage.SetAlarm
 	Scheduled  time.Time // the time for which it was set

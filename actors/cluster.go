@@ -167,7 +167,7 @@ func (c *clustered) greet() {
 		if n%int(time.Second/peers.ContactEvery) == 0 { // a look at every hub
 			unconnected = c.reportUnconnected(unconnected)
 			kinds.look(time.Now(), c.peers.MissingKinds())
-			c.system.hubs.CloseForsaken(roomLostAfter)
+			c.system.hubs.CloseUnreachable(roomLostAfter)
 		}
 		select {
 		case <-c.stop:

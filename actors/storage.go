@@ -209,7 +209,7 @@ func (s *Storage) DeleteAlarm() error { return s.turn.SetAlarm("", room.Alarm{})
 
 // Schedule sets an alarm with a name, and replaces the one that had this name. A room may have
 // MaxAlarms of them, and the one of SetAlarm. Alarm gets the name in AlarmInfo. If every is 0, the
-// alarm rings once. Otherwise it repeats at this interval, of at least a second; if the cluster was
+// alarm fires once. Otherwise it repeats at this interval, of at least a second; if the cluster was
 // down for several intervals, it rings once for all of them. Errors are ErrNoAlarm, ErrBadAlarm,
 // ErrTurnSize for too many alarms, and ErrTurnOver.
 func (s *Storage) Schedule(name string, at time.Time, every time.Duration) error {

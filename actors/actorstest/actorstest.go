@@ -8,7 +8,7 @@
 //	}
 //
 // Run uses the clock of package testing/synctest. Whenever all goroutines wait, this clock jumps to
-// the next time that one of them waits for. So an alarm for tomorrow rings within a millisecond:
+// the next time that one of them waits for. So an alarm for tomorrow fires within a millisecond:
 //
 //	func TestReminder(t *testing.T) {
 //		actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {

@@ -43,8 +43,8 @@ func BuildIn(dir, program string) (string, error) {
 	return path, nil
 }
 
-// Main runs the tests of a package and returns the exit code. Before, it has
-// prepare fill a directory for all of them, which it removes in the end.
+// Main calls prepare with a temporary directory, runs the tests of a package, removes the
+// directory, and returns the exit code.
 func Main(m *testing.M, prepare func(dir string) error) int {
 	dir, err := os.MkdirTemp("", "parlor-test-")
 	if err == nil {

@@ -1,6 +1,5 @@
-// Package proctest has tests run real processes: it builds programs, starts them,
-// reads what they write, waits for them, and ends them as a person or a power cut
-// would.
+// Package proctest runs real processes for tests. It builds and starts programs, reads their
+// output, waits for them, and stops or kills them.
 //
 // A process ends with the test that started it. One that panics or races makes
 // that test fail. Functions and methods that take or keep a test are for its own

@@ -15,7 +15,7 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// ReadyFD is where StartReady has processes say that they serve.
+// ReadyFD is the file descriptor on which a process of StartReady reports that it serves.
 const ReadyFD = nodes.ReadyFD
 
 // Output collects what is written to it.
@@ -64,8 +64,7 @@ func Start(t *testing.T, cmd *exec.Cmd) *Process {
 	return Adopt(t, p)
 }
 
-// StartReady starts a process that says on the file descriptor ReadyFD that it
-// serves, and returns the line that it writes there. It has to within Patience.
+// StartReady starts a process, and returns the line that it writes to ReadyFD within Patience.
 func StartReady(t *testing.T, cmd *exec.Cmd) (p *Process, line string) {
 	t.Helper()
 	started, line, err := nodes.StartReady(Patient(t), cmd)
@@ -75,8 +74,8 @@ func StartReady(t *testing.T, cmd *exec.Cmd) (p *Process, line string) {
 	return Adopt(t, started), line
 }
 
-// Adopt ties a process to the test: it is killed at the test's end, and signs of
-// faults in what it wrote make the test fail.
+// Adopt makes a process part of the test. It is killed when the test ends, and the test fails if
+// its output shows a panic or a race.
 func Adopt(t *testing.T, started *nodes.Process) *Process {
 	p := &Process{Process: started, t: t}
 	t.Cleanup(func() {
@@ -131,7 +130,7 @@ func (p *Process) eventually(what string, check func() error) {
 	}
 }
 
-// Wait returns how the process ended, which it has to within Patience.
+// Wait waits for the end of the process, at most for Patience, and returns its state.
 func (p *Process) Wait() *os.ProcessState {
 	p.t.Helper()
 	if _, err := p.Process.Wait(Patient(p.t)); err != nil {
@@ -148,16 +147,15 @@ func (p *Process) Signal(s os.Signal) {
 	}
 }
 
-// Kill ends the process as kill -9 does, or a power cut, and returns when it has
-// ended. It must not have done so by itself.
+// Kill kills the process like kill -9, and returns when it has ended. The process must still be
+// running.
 func (p *Process) Kill() {
 	p.t.Helper()
 	p.Signal(os.Kill)
 	p.Wait()
 }
 
-// End asks the process by a signal to end in good order, waits until it has, and
-// wants exit code 0.
+// End sends a signal, waits for the end of the process, and checks that the exit code is 0.
 func (p *Process) End(s os.Signal) {
 	p.t.Helper()
 	if err := p.Process.End(Patient(p.t), s); err != nil {

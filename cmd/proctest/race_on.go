@@ -2,5 +2,5 @@
 
 package proctest
 
-// Race says whether tests have the race detector. Programs are built as they are.
+// Race says whether the tests have the race detector. Then Build uses it too.
 const Race = true

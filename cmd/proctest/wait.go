@@ -10,8 +10,7 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// Patience bounds every wait. It is only reached when a test fails, and is long
-// because a busy machine is no fault of the program's.
+// Patience is the timeout of every wait. It is long, so that tests do not fail on a busy machine.
 const Patience = 30 * time.Second
 
 // Patient returns a context that ends after Patience.
@@ -23,14 +22,13 @@ func patient(t testing.TB, limit time.Duration) context.Context {
 	return ctx
 }
 
-// Eventually waits until check finds nothing to complain about. If it still does
-// when Patience is at its end, the test ends with that complaint.
+// Eventually waits until check returns nil. After Patience, the test ends with the last error.
 func Eventually(t testing.TB, what string, check func() error) {
 	t.Helper()
 	Within(t, Patience, what, check)
 }
 
-// Until is Eventually for what is so or not.
+// Until is Eventually for a condition without an error.
 func Until(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	Eventually(t, what, func() error {
@@ -41,7 +39,7 @@ func Until(t testing.TB, what string, done func() bool) {
 	})
 }
 
-// Within is Eventually for what takes another time.
+// Within is Eventually with another timeout.
 func Within(t testing.TB, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	if err := nodes.Eventually(patient(t, limit), what, check); err != nil {

@@ -168,12 +168,12 @@ func (h *hub) ringChanged() {
 	h.attachLocked()
 }
 
-// forsaken closes the streams if the owner could not be reached for too long. What they show may be
+// closeUnreachable closes the streams if the owner could not be reached for too long. What they show may be
 // out of date by now, and other nodes may have newer messages.
-func (h *hub) forsaken(patience time.Duration) {
+func (h *hub) closeUnreachable(timeout time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.gone || h.live || !h.known || time.Since(h.since) < patience {
+	if h.gone || h.live || !h.known || time.Since(h.since) < timeout {
 		return
 	}
 	h.since = time.Now()

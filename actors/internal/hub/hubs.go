@@ -137,9 +137,9 @@ func (hs *Hubs) RingChanged() { hs.each((*hub).ringChanged) }
 // not have arrived.
 func (hs *Hubs) LinkLost(owner string) { hs.each(func(h *hub) { h.linkLost(owner) }) }
 
-// CloseForsaken closes the streams of rooms whose owner could not be reached for that long.
-func (hs *Hubs) CloseForsaken(after time.Duration) {
-	hs.each(func(h *hub) { h.forsaken(after) })
+// CloseUnreachable closes the streams of rooms whose owner could not be reached for that long.
+func (hs *Hubs) CloseUnreachable(after time.Duration) {
+	hs.each(func(h *hub) { h.closeUnreachable(after) })
 }
 
 // each calls f for every hub and holds no lock meanwhile.

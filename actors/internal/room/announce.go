@@ -187,7 +187,7 @@ func (t *Turn) tell(code func(*Turn, *Subscriber) error, s *Subscriber) error {
 
 // told handles the result of connectTask and disconnectTask.
 func (r *room) told(e ended) {
-	r.complain(e)
+	r.logFailure(e)
 	if e.err == nil {
 		r.conclude(e, nil)
 	}

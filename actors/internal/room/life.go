@@ -160,9 +160,9 @@ func (r *room) closed(err error) {
 	r.ended = err
 	for _, p := range r.pending {
 		if p.number == 0 { // it has changed nothing, so the request can go to the next owner
-			p.disappoint(err)
+			p.fail(err)
 		} else {
-			p.disappoint(rpc.ErrUnknownOutcome)
+			p.fail(rpc.ErrUnknownOutcome)
 		}
 	}
 	r.pending = nil

@@ -280,7 +280,7 @@ func updateTask() *task {
 		t.out.sends = append(t.out.sends, event{name: name, data: data})
 		return err
 	}, after: func(r *room, e ended) {
-		r.complain(e)
+		r.logFailure(e)
 		if e.err == nil {
 			r.conclude(e, nil)
 		}

@@ -80,8 +80,8 @@ func (r *room) taskEnded(e ended) {
 	}
 }
 
-// complain logs the failure of a call, unless the error is a refusal by the room's code.
-func (r *room) complain(e ended) {
+// logFailure logs the failure of a call, unless the error is a refusal by the room's code.
+func (r *room) logFailure(e ended) {
 	if e.err != nil && !e.dead && !errors.As(e.err, new(*rpc.Refusal)) {
 		r.run.log.Warn("call on room failed", "call", e.task.name, "err", e.err)
 	}
@@ -91,7 +91,7 @@ func (r *room) complain(e ended) {
 func (r *room) requestDone(e ended) {
 	q := e.task.request
 	if e.err != nil {
-		r.complain(e)
+		r.logFailure(e)
 		// A refusal tells the caller what the room has stored, as an answer does. So it waits in the
 		// same way, and is not sent if another node owns the room by now.
 		if err := toCaller(e.err); q != nil && errors.As(err, new(*rpc.Refusal)) {
@@ -281,7 +281,7 @@ func (r *room) committed(n, copies, of int, err error) {
 	}
 	if err != nil {
 		for _, p := range r.pending {
-			p.disappoint(rpc.ErrUnknownOutcome)
+			p.fail(rpc.ErrUnknownOutcome)
 		}
 		r.pending = nil
 		r.fail()
@@ -299,9 +299,9 @@ func (r *room) confirmed(n int) {
 	r.release()
 }
 
-// disappoint answers the turn's request with an error. If the request was held back, giveUpHeld
+// fail answers the turn's request with an error. If the request was held back, giveUpHeld
 // does that instead.
-func (p *pendingTurn) disappoint(err error) {
+func (p *pendingTurn) fail(err error) {
 	if !p.later {
 		p.request.fail(err)
 	}

@@ -189,7 +189,7 @@ func resumeTask(name string) *task {
 			return nil
 		},
 		after: func(r *room, e ended) {
-			r.complain(e)
+			r.logFailure(e)
 			if e.err == nil {
 				r.conclude(e, nil)
 			}

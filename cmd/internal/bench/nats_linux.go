@@ -64,7 +64,7 @@ func findNATS() (Peer, error) {
 		stream := fmt.Sprintf(`{"name":"bench","subjects":["bench.>"],"storage":"file","num_replicas":%d}`, clusterNodes)
 		return all.server(publish), all[0].Eventually(ctx, "makes a stream", func() error {
 			// The servers do not answer this request while they have no leader.
-			c := natsClient{connection: connection{patience: time.Second}}
+			c := natsClient{connection: connection{timeout: time.Second}}
 			defer c.close()
 			return c.send(natsScheme+clients[0]+"/$JS.API.STREAM.CREATE.bench", []byte(stream))
 		})

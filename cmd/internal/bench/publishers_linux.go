@@ -152,7 +152,7 @@ type connection struct {
 	host string   // the host of conn
 	in   *bufio.Reader
 
-	patience time.Duration // timeout for an answer; 0 means answerTime
+	timeout time.Duration // timeout for an answer; 0 means answerTime
 }
 
 func (c *connection) close() {
@@ -175,7 +175,7 @@ func (c *connection) reach(host string) (fresh bool, err error) {
 		}
 		c.conn, c.host, c.in = conn, host, bufio.NewReader(conn)
 	}
-	return fresh, c.conn.SetDeadline(time.Now().Add(cmp.Or(c.patience, answerTime)))
+	return fresh, c.conn.SetDeadline(time.Now().Add(cmp.Or(c.timeout, answerTime)))
 }
 
 // poster publishes by POST. It implements only the necessary part of HTTP, because the client of

@@ -34,7 +34,7 @@ func Start(t *testing.T) *Browser {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The driver ends the browser with its session; killed, it would leave it.
+	// The driver closes the browser when the session ends, but not when it is killed.
 	t.Cleanup(func() { _ = session.call(http.MethodDelete, "", nil, nil) })
 	b := &Browser{t: t, session: session}
 	if err := session.call(http.MethodGet, "/window", nil, &b.home); err != nil {

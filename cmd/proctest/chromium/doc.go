@@ -1,7 +1,6 @@
-// Package chromium has tests use pages as people do, in a real browser. It runs
-// Chromium through its driver, which speaks the WebDriver protocol, and skips the
-// tests where the two are not installed.
+// Package chromium lets tests use pages in a real browser. It controls Chromium through its driver,
+// with the WebDriver protocol. If they are not installed, it skips the test.
 //
-// A browser and its tabs are for the test's goroutine. A command that fails ends
-// the test; no command takes longer than proctest.Patience twice.
+// Only the test's goroutine may use a browser and its tabs. A command that fails ends the test. The
+// timeout of a command is twice proctest.Patience.
 package chromium

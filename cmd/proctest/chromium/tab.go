@@ -27,7 +27,7 @@ func (p *Tab) do(method, path string, in, out any) {
 	}
 }
 
-// cdp sends a command of the DevTools protocol, for what WebDriver has none.
+// cdp sends a command of the DevTools protocol, which can do more than WebDriver.
 func (p *Tab) cdp(command string, params object, out any) {
 	p.t.Helper()
 	p.do(http.MethodPost, "/goog/cdp/execute", object{"cmd": command, "params": params}, out)
@@ -99,7 +99,7 @@ func (p *Tab) Until(expr string, args ...any) {
 	})
 }
 
-// UntilText waits until the text of an element has a part.
+// UntilText waits until the text of an element contains a part.
 func (p *Tab) UntilText(css, part string) {
 	p.t.Helper()
 	p.Until(`document.querySelector(arguments[0])?.textContent.includes(arguments[1])`, css, part)

@@ -17,8 +17,8 @@ addEventListener("unhandledrejection", (e) => note("rejected " + e.reason));
 addEventListener("error", (e) => note("error " + (e.message ?? e.target.outerHTML)), true);
 `
 
-// Calm fails the test if the page ran what it was sent, broke its policy, or
-// failed. Complaints that have one of the parts in allowed are expected.
+// Calm fails the test if the page has run data as code, violated its security policy, or had an
+// error. It ignores errors that contain one of the allowed texts.
 func (p *Tab) Calm(allowed ...string) {
 	p.t.Helper()
 	var trouble []string
@@ -34,9 +34,8 @@ func expected(complaint string, allowed []string) bool {
 	return slices.ContainsFunc(allowed, func(part string) bool { return strings.Contains(complaint, part) })
 }
 
-// Quiet fails the test if the browser wrote a complaint to its console since the
-// last call, of whatever window. Complaints that have one of the parts in allowed
-// are expected.
+// Quiet fails the test if any window has written a problem to the browser's console since the last
+// call. It ignores those that contain one of the allowed texts.
 func (p *Tab) Quiet(allowed ...string) {
 	p.t.Helper()
 	var lines []struct{ Level, Source, Message string }

@@ -14,13 +14,13 @@ type object = map[string]any
 // elementKey marks a reference to an element, as the protocol has it.
 const elementKey = "element-6066-11e4-a52e-4f735466cecf"
 
-// webdriver is one end of the WebDriver protocol: JSON over HTTP.
+// webdriver is a client of the WebDriver protocol: JSON over HTTP.
 type webdriver struct {
 	base   string // URL of the driver, or of a session at it
 	client *http.Client
 }
 
-// call sends a command and decodes what it gives into out, unless that is nil.
+// call sends a command and decodes its result into out, unless that is nil.
 func (w webdriver) call(method, path string, in, out any) error {
 	var body []byte
 	if method == http.MethodPost {
@@ -64,7 +64,7 @@ func reason(value json.RawMessage) string {
 	return failure.Error + ": " + failure.Message
 }
 
-// open asks the driver for a browser and returns the end that commands it.
+// open asks the driver for a browser, and returns a client for its session.
 func (w webdriver) open(chromium string, args []string) (webdriver, error) {
 	var created struct{ SessionID string }
 	err := w.call(http.MethodPost, "/session", object{"capabilities": object{"alwaysMatch": object{

@@ -14,8 +14,8 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
-// Cluster is some nodes that are one, n1 to nN, on loopback. Its methods are for
-// the test's goroutine.
+// Cluster is a cluster of the nodes n1 to nN, on loopback. Only the test's goroutine may call its
+// methods.
 type Cluster struct {
 	Nodes []*Node
 	t     *testing.T
@@ -28,8 +28,8 @@ func StartCluster(t *testing.T, program string, size int, flags ...string) *Clus
 	return StartClusterWithToken(t, program, "", size, flags...)
 }
 
-// StartClusterWithToken is StartCluster of nodes that want a token, which is what
-// all requests to them show. It has to allow everything.
+// StartClusterWithToken is StartCluster for nodes that need a token. All requests send this token,
+// so it has to allow everything.
 func StartClusterWithToken(t *testing.T, program, token string, size int, flags ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -53,8 +53,8 @@ func StartClusterWithToken(t *testing.T, program, token string, size int, flags 
 	return c
 }
 
-// Settle waits until every node that runs, and no other, holds rooms, as all of
-// them know, and none has rooms left to hand over.
+// Settle waits until the running nodes agree that exactly they hold rooms, and all rooms are handed
+// over.
 func (c *Cluster) Settle() {
 	c.t.Helper()
 	ctx := proctest.Patient(c.t)
@@ -73,7 +73,7 @@ func (c *Cluster) running() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return !n.Running() })
 }
 
-// Owner returns the node that owns a room, once a node that runs does.
+// Owner waits until a running node owns the room, and returns this node.
 func (c *Cluster) Owner(kind, room string) *Node {
 	c.t.Helper()
 	var owner *Node

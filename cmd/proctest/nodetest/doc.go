@@ -1,4 +1,3 @@
-// Package nodetest has tests use nodes as people do: programs that are nodes run
-// as real processes, one or a cluster on loopback, are killed and started again
-// over what they kept, and are talked to over HTTP.
+// Package nodetest runs nodes as real processes for tests, alone or as a cluster on loopback. A
+// test can send them requests, kill them, and start them again with the same data.
 package nodetest

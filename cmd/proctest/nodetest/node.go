@@ -15,15 +15,15 @@ import (
 // Answer is what a node answers to a request.
 type Answer = nodes.Answer
 
-// Node is a place where a program runs. Where it is reached and what it keeps
-// outlast the process that runs there. Methods that fail end the test. Starting
-// and killing is for the test's goroutine; requests may be made from any.
+// Node is an address and a data directory, which stay the same when its process is restarted.
+// Methods that fail end the test. Only the test's goroutine may start and kill the node, but any
+// goroutine may send requests.
 type Node struct {
 	nodes.Node
 	t *testing.T
 }
 
-// Start starts a program that is a node of its own, and returns when it serves.
+// Start starts a single node, and returns when it serves.
 func Start(t *testing.T, program string, flags ...string) *Node {
 	t.Helper()
 	n := newNode(t, program, "n1", flags)
@@ -39,8 +39,8 @@ func newNode(t *testing.T, program, name string, flags []string) *Node {
 	return n
 }
 
-// At returns a place that others look after, such as a proxy at an address
-// HOST:PORT. It can be asked, but not started or killed.
+// At returns a Node for a server that already runs at HOST:PORT, such as a proxy. It takes
+// requests, but can't be started or killed.
 func At(t *testing.T, name, address string) *Node {
 	transport := &http.Transport{MaxIdleConnsPerHost: 64}
 	t.Cleanup(transport.CloseIdleConnections)
@@ -56,8 +56,7 @@ func (n *Node) Address() string { return n.Public }
 // URL returns the address of a path of the node, with its query.
 func (n *Node) URL(path string) string { return n.Client.URL + path }
 
-// Run starts the program where none runs, over what an earlier one kept, and
-// returns when it serves: in a cluster, once there is a ring.
+// Run starts a node that is not running, with its earlier data, and returns when it is ready.
 func (n *Node) Run() {
 	n.t.Helper()
 	n.launch()
@@ -78,8 +77,7 @@ func (n *Node) must(err error) {
 	}
 }
 
-// End asks the program to end in good order, waits until it has, and wants it to
-// have ended well.
+// End asks the program to stop, waits for that, and checks that the exit code is 0.
 func (n *Node) End() { n.t.Helper(); n.must(n.Node.End(proctest.Patient(n.t))) }
 
 // Stop freezes the program: its connections stay, and it does nothing, until
@@ -89,8 +87,8 @@ func (n *Node) Stop() { n.t.Helper(); n.must(n.Process().Signal(syscall.SIGSTOP)
 // Continue lets a program that was stopped go on.
 func (n *Node) Continue() { n.t.Helper(); n.must(n.Process().Signal(syscall.SIGCONT)) }
 
-// Apart runs the program over the same data where nobody looks for it, lets f
-// use it, and kills it. It must not run at its own place meanwhile.
+// Apart starts the program with the same data at another address, calls f with it, and kills it.
+// The node itself must not run meanwhile.
 func (n *Node) Apart(f func(*Node)) {
 	n.t.Helper()
 	apart := newNode(n.t, n.Program, n.Name, n.Flags)
@@ -100,22 +98,22 @@ func (n *Node) Apart(f func(*Node)) {
 	apart.Kill()
 }
 
-// Forget loses all that the node keeps. It must not run meanwhile.
+// Forget gives the node an empty data directory. It must not run meanwhile.
 func (n *Node) Forget() { n.Data = n.t.TempDir() }
 
-// Ask makes one request, of which key is the Idempotency-Key, and the body is
-// JSON; both may be empty. It does not fail the test.
+// Ask sends one request with an Idempotency-Key and a JSON body; both may be empty. It does not
+// fail the test.
 func (n *Node) Ask(method, path, key, body string) (Answer, error) {
 	return n.Client.Ask(context.Background(), method, path, key, body)
 }
 
-// Get is GET, which has to be answered with 200 and JSON, that it decodes into v.
+// Get sends a GET, checks that the status is 200, and decodes the JSON answer into v.
 func (n *Node) Get(path string, v any) {
 	n.t.Helper()
 	n.must(n.Fetch(context.Background(), http.MethodGet, path, "", "", v))
 }
 
-// Post is POST of JSON, or of nothing, otherwise as Get. V may be nil.
+// Post is like Get, but sends a POST with a JSON body, which may be empty. V may be nil.
 func (n *Node) Post(path, body string, v any) {
 	n.t.Helper()
 	n.must(n.Fetch(context.Background(), http.MethodPost, path, "", body, v))

@@ -12,9 +12,8 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
-// Stream is an open event stream, which is read as long as the test runs. What
-// comes is kept, but for what has no name: the greeting and bookmarks. That
-// something is missing, or that ids do not rise by one, fails the test.
+// Stream is an open event stream, which is read until the test ends. It keeps all events that have
+// a name. The test fails if messages are missing, or if ids do not rise by one.
 type Stream struct {
 	node   *Node
 	path   string
@@ -33,8 +32,7 @@ func (n *Node) Open(path string) *Stream {
 	return n.Resume(path, "")
 }
 
-// Resume is Open by a client that has got everything up to the message with an
-// id, unless that is empty.
+// Resume is Open with a last event id, which may be empty.
 func (n *Node) Resume(path, lastEventID string) *Stream {
 	n.t.Helper()
 	var headers []string
@@ -86,7 +84,7 @@ func (s *Stream) read() {
 	}
 }
 
-// Events returns what has come so far under these names, or under any.
+// Events returns the events with these names that have arrived. Without names it returns all.
 func (s *Stream) Events(names ...string) []sse.Event {
 	s.mu.Lock()
 	defer s.mu.Unlock()
