@@ -11,7 +11,7 @@ import (
 )
 
 // Patience is the timeout of every wait. It is long, so that tests do not fail on a busy machine.
-const Patience = 30 * time.Second
+const Patience = 90 * time.Second
 
 // Patient returns a context that ends after Patience.
 func Patient(t testing.TB) context.Context { return patient(t, Patience) }

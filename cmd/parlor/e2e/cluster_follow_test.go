@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -232,6 +233,7 @@ const lookUp = 200 * time.Millisecond
 // read reads one stream until the goal is reached.
 func (r *follower) read(st *stream, node *node, run int) error {
 	quiet, came, stays := time.Now(), r.id, 1+rand.IntN(12)
+	begun := false
 	for count := 0; ; count++ {
 		e, err := st.readBefore(time.Now().Add(lookUp))
 		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(quiet) < proctest.Patience {
@@ -245,8 +247,12 @@ func (r *follower) read(st *stream, node *node, run int) error {
 			if now, ok := node.visit(); !ok || now != run {
 				return errLeft
 			}
+			if !begun && errors.Is(err, io.ErrUnexpectedEOF) { // "try again", as during a long election
+				return errLeft
+			}
 			return fmt.Errorf("stream %d, at %s, after %d events: %w", r.streams, node.name, count, err)
 		}
+		begun = true
 		if err = r.take(e); err == nil && e.Name == "gap" {
 			err = fmt.Errorf("gap %s", e.Data)
 		}
@@ -286,7 +292,7 @@ func (r *follower) reaches(last map[string]string) {
 		r.f.t.Fatalf("the reader of %s is not at %v", r.target, last)
 	}
 	if r.err != nil {
-		r.f.t.Errorf("the reader of %s: %v", r.target, r.err)
+		r.f.t.Fatalf("the reader of %s: %v", r.target, r.err) // what it lacks would look like lost messages
 	}
 }
 

@@ -68,7 +68,11 @@ func (l *load) flows(t *testing.T, more int64) {
 }
 
 func (l *load) publisher(at int, keyed bool) {
-	tick := time.NewTicker(loadPace)
+	pace := loadPace
+	if proctest.Race { // the nodes need time for more than this load
+		pace *= 2
+	}
+	tick := time.NewTicker(pace)
 	defer tick.Stop()
 	for i := 0; ; i++ {
 		select {

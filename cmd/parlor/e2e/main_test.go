@@ -15,11 +15,11 @@ var binary string
 
 func TestMain(m *testing.M) {
 	// These tests wait most of the time. So by default, twice as many of them run at the same time
-	// as there are processors.
+	// as there are processors. With the race detector, their nodes need all processor time.
 	flag.Parse()
 	chosen := false
 	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "test.parallel" })
-	if !chosen {
+	if !chosen && !proctest.Race {
 		_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))
 	}
 	os.Exit(proctest.Main(m, func(dir string) (err error) {
