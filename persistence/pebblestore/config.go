@@ -124,7 +124,8 @@ const (
 // options returns the options for Pebble. lock is the lock of the directory.
 func (c Config) options(lock *pebble.Lock, logger pebbleLogger, d *disk) *pebble.Options {
 	o := &pebble.Options{
-		CacheSize:                   c.CacheBytes,
+		// Pebble takes its memtables out of the cache, and keeps two of them even while it is idle.
+		CacheSize:                   c.CacheBytes + 2*c.MemTableBytes,
 		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
 		EventListener:               eventListener(d),
 		FormatMajorVersion:          pebbleFormat,
