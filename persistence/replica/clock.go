@@ -66,6 +66,7 @@ func (s *Set) tick() {
 
 // watch ends ownerships that have had no quorum for too long, and removes idle cores from memory.
 func (s *Set) watch() {
+	var swept time.Time
 	for {
 		select {
 		case <-s.stop:
@@ -73,7 +74,10 @@ func (s *Set) watch() {
 		case <-tick.Next(min(s.cfg.IdleTimeout, s.cfg.QuorumTimeout) / 10):
 		}
 		s.each(s.checkQuorum)
-		s.Sweep()
+		if time.Since(swept) >= s.cfg.IdleTimeout/10 {
+			s.Sweep()
+			swept = time.Now()
+		}
 	}
 }
 
