@@ -213,6 +213,8 @@ func classify(line string) lineClass {
 		starts("failed to receive: encryption is configured but"),
 		starts("failed to receive: remote state is encrypted"):
 		return refused(reasonKey, "refused gossip that is not encrypted with a key of this node")
+	case has(`stream with unacceptable label ""`):
+		return refused(reasonLabel, "refused a connection without a label: it may be a check of the port, or come from a very busy node")
 	case has("with unacceptable label"):
 		return refused(reasonLabel, "refused gossip with another label")
 	case starts("Too many pending push/pull requests"):

@@ -38,7 +38,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		{"no key", key(one), plain, "key", refusedKey, seedKey},
 		{"a key where none is used", plain, key(one), "key", refusedKey, seedKey},
 		{"other label", label("one"), label("two"), "label", refusedLabel, seedLabel},
-		{"no label", label("one"), label(""), "label", refusedLabel, seedLabel},
+		{"no label", label("one"), label(""), "label", "refused a connection without a label: it may be a check of the port, or come from a very busy node", seedLabel},
 		{"a label where none is used", label(""), label("one"), "label", refusedLabel, seedLabel},
 	}
 	for _, tt := range tests {
