@@ -61,7 +61,7 @@ spec:
   serviceName: parlor-nodes
   replicas: 3
   podManagementPolicy: Parallel        # the first pod is ready only when three have met
-  minReadySeconds: 15                  # in an update: time for a node to fetch its replicas before the next one stops
+  minReadySeconds: 15                  # an update ends here if a new pod fails soon after it is ready
   selector: {matchLabels: {app: parlor}}
   template:
     metadata:
