@@ -67,6 +67,8 @@ const exposedDurable = "ETag, Stream-Next-Offset, Stream-Up-To-Date, Stream-Clos
 // begin sets the headers that every answer about a stream has.
 func (d *durableAPI) begin(h *fasthttp.ResponseHeader) {
 	h.Set(headerResourcePolicy, crossOrigin)
+	// Clients choose the content type. A stream of HTML must not run as a page of this origin.
+	h.Set(fasthttp.HeaderContentSecurityPolicy, "sandbox")
 	if d.server.cors.origins != nil {
 		h.Set(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders+", "+exposedDurable)
 	}
@@ -215,26 +217,29 @@ func (d *durableAPI) read(rq *request) error {
 		return err
 	}
 	if live == livePoll {
-		return d.poll(rq, room, p)
+		return d.poll(rq, room, offset, p)
 	}
 	describePiece(h, &p)
 	if offset == durable.Now {
 		h.Set(fasthttp.HeaderCacheControl, cacheNever)
 	} else {
-		tag := tagOf(&p)
-		h.Set(fasthttp.HeaderETag, tag)
 		h.Set(fasthttp.HeaderCacheControl, "private, "+cacheRevalidate)
-		if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(tag)) {
-			rq.ctx.SetStatusCode(http.StatusNotModified)
-			return nil
-		}
 	}
-	d.answerPiece(rq, &p)
+	d.answerPiece(rq, &p, offset)
 	return nil
 }
 
-// answerPiece answers with the data of a piece.
-func (d *durableAPI) answerPiece(rq *request, p *durable.Piece) {
+// answerPiece answers with the data of a piece, unless the client has it already. Offset is that of
+// the request.
+func (d *durableAPI) answerPiece(rq *request, p *durable.Piece, offset string) {
+	if offset != durable.Now {
+		tag := tagOf(p)
+		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, tag)
+		if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(tag)) {
+			rq.ctx.SetStatusCode(http.StatusNotModified)
+			return
+		}
+	}
 	data := p.Body()
 	d.server.metrics.read.Add(float64(len(data)))
 	rq.ctx.Response.SetBodyRaw(data)
@@ -262,7 +267,7 @@ func describePiece(h *fasthttp.ResponseHeader, p *durable.Piece) {
 }
 
 // poll answers with the piece, or if it is empty, waits for data.
-func (d *durableAPI) poll(rq *request, room persistence.RoomKey, p durable.Piece) error {
+func (d *durableAPI) poll(rq *request, room persistence.RoomKey, offset string, p durable.Piece) error {
 	cursor, err := rq.query.one("cursor")
 	if err != nil {
 		return err
@@ -291,7 +296,7 @@ func (d *durableAPI) poll(rq *request, room persistence.RoomKey, p durable.Piece
 		rq.ctx.SetStatusCode(http.StatusNoContent)
 		return nil
 	}
-	d.answerPiece(rq, &p)
+	d.answerPiece(rq, &p, offset)
 	return nil
 }
 

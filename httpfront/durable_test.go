@@ -88,6 +88,22 @@ func TestDurableStream(t *testing.T) {
 	}
 }
 
+// TestDurableReadHeaders checks that data has an entity tag, and that a browser would not run it.
+func TestDurableReadHeaders(t *testing.T) {
+	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
+	url := "http://" + addr + "/v1/stream/page"
+	send(t, "PUT", url, "<p>Hello", "Content-Type", "text/html")
+	for _, query := range []string{"?offset=-1", "?offset=-1&live=long-poll"} {
+		res, _ := send(t, "GET", url+query, "")
+		if got := res.Header.Get("Content-Security-Policy"); got != "sandbox" {
+			t.Errorf("%s: the policy is %q, want sandbox", query, got)
+		}
+		if again, _ := send(t, "GET", url+query, "", "If-None-Match", res.Header.Get("ETag")); again.StatusCode != http.StatusNotModified {
+			t.Errorf("%s with the tag %q: %d, want 304", query, res.Header.Get("ETag"), again.StatusCode)
+		}
+	}
+}
+
 // follow opens an event stream, with more parameters, and returns a function that reads its next line.
 func follow(t *testing.T, url, last, more string) (line func() string) {
 	t.Helper()
