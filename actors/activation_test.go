@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -40,7 +41,7 @@ func TestOverrun(t *testing.T) {
 	if !errors.Is(err, actors.ErrFailed) {
 		t.Errorf("the caller is told %v", err)
 	}
-	waitFor(t, "the late call is held", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the late call is held", func() bool { return g.waiting.Load() == 1 })
 	behaviour.none(b, "a", s)
 	close(g.opened)
 	if err := <-late; !errors.Is(err, context.Canceled) {
@@ -85,7 +86,7 @@ func TestOverrunServesWhoWaits(t *testing.T) {
 			t.Errorf("the call that hangs: %v", err)
 		}
 	})
-	waitFor(t, "a call hangs", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "a call hangs", func() bool { return g.waiting.Load() == 1 })
 	var sum atomic.Int64
 	for range 10 {
 		work.Go(func() {

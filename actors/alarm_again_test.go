@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -83,7 +84,7 @@ func TestAlarmIsGivenUp(t *testing.T) {
 	if r := s.rang(t); r.room != "a" || r.RetryCount != actors.MaxAlarmRetries {
 		t.Errorf("%+v", r)
 	}
-	waitFor(t, "no alarm is set", func() bool {
+	wait.Until(t, "no alarm is set", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.Alarm == ""
 	})
@@ -133,7 +134,7 @@ func TestAlarmSurvivesARestart(t *testing.T) {
 func TestAlarmOfAKindWithoutOne(t *testing.T) {
 	var s script
 	b := open(t, due(t, "a", 0), with(kind(&s)))
-	waitFor(t, "the alarm is removed", func() bool {
+	wait.Until(t, "the alarm is removed", func() bool {
 		state, err := b.store.Load(test("a"))
 		return err == nil && state.Alarm == persistence.Alarm{}
 	})
@@ -205,7 +206,7 @@ func TestAlarmFallsDueMeanwhile(t *testing.T) {
 	b := open(t, memory(t, 10), with(kind(s)))
 	passes := func(at time.Time) {
 		t.Helper()
-		waitFor(t, "the time is past", func() bool { return time.Now().After(at) })
+		wait.Until(t, "the time is past", func() bool { return time.Now().After(at) })
 		// When Info returns, the room has also seen that the alarm is due.
 		if _, err := b.Info(ctx(t), test("a")); err != nil {
 			t.Fatal(err)
@@ -225,11 +226,11 @@ func TestAlarmFallsDueMeanwhile(t *testing.T) {
 			return c.Storage().SetAlarm(second)
 		})
 	})
-	waitFor(t, "the call is under way", func() bool { return set.waiting.Load() == 1 })
+	wait.Until(t, "the call is under way", func() bool { return set.waiting.Load() == 1 })
 	calls.Go(func() { s.do(b, "a", func(*actors.Context) error { return last.pass() }) })
 	passes(first.Add(20 * time.Millisecond))
 	close(set.opened)
-	waitFor(t, "the next call is under way", func() bool { return last.waiting.Load() == 1 })
+	wait.Until(t, "the next call is under way", func() bool { return last.waiting.Load() == 1 })
 	passes(second.Add(20 * time.Millisecond))
 	close(last.opened)
 	calls.Wait()

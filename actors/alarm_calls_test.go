@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -40,7 +41,7 @@ func TestAlarmCallsComeAbout(t *testing.T) {
 		return errors.Join(err, c.Storage().Put("taken", append(taken, body[0])), c.Storage().Put("size", append(size, body[1:]...)))
 	})
 	s.set(f.nodes["n1"], rooms[0], time.Now())
-	waitFor(t, "the first call is under way", func() bool { return under.waiting.Load() == 1 })
+	wait.Until(t, "the first call is under way", func() bool { return under.waiting.Load() == 1 })
 	f.kill("n2")
 	stored := func(room string) *persistence.Storage {
 		state, err := f.stores["n1"].Load(test(room)) // each of the three nodes has a replica

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // sleeper is a behaviour that reports its alarms to a test.
@@ -140,9 +141,9 @@ func TestAlarmIsMovedWhileItRings(t *testing.T) {
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), with(kind(s)))
 	later := time.Now().Add(time.Hour)
-	for wait := 20 * time.Millisecond; ; wait *= 2 {
-		g, room, moved := newGate(), wait.String(), make(chan error, 1)
-		soon := time.Now().Add(wait)
+	for delay := 20 * time.Millisecond; ; delay *= 2 {
+		g, room, moved := newGate(), delay.String(), make(chan error, 1)
+		soon := time.Now().Add(delay)
 		s.set(b, room, soon)
 		go func() {
 			moved <- s.turn(b, room, func(c *actors.Context) error {
@@ -150,7 +151,7 @@ func TestAlarmIsMovedWhileItRings(t *testing.T) {
 				return c.Storage().SetAlarm(later)
 			})
 		}()
-		waitFor(t, "the call is under way", func() bool { return g.waiting.Load() == 1 })
+		wait.Until(t, "the call is under way", func() bool { return g.waiting.Load() == 1 })
 		early := time.Now().Before(soon)
 		s.set(b, "other", soon.Add(time.Millisecond))
 		for r := s.rang(t); r.room != "other"; r = s.rang(t) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestAlarmsWithNames sets several alarms with names and one without, and opens the node again. The
@@ -46,7 +47,7 @@ func TestAlarmsWithNames(t *testing.T) {
 		}
 		return c.Storage().DeleteAll()
 	})
-	waitFor(t, "no alarm is left", func() bool {
+	wait.Until(t, "no alarm is left", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.Alarm == "" && i.StoredItems == 0
 	})

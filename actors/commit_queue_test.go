@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -35,7 +36,7 @@ func TestCommitQueueIsFull(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "some are refused", func() bool { return refused.Load() > 0 && g.waiting.Load() == 1 })
+	wait.Until(t, "some are refused", func() bool { return refused.Load() > 0 && g.waiting.Load() == 1 })
 	close(g.opened)
 	work.Wait()
 	r, err := b.Call(ctx(t), actors.Call{Room: test("a"), Method: http.MethodGet, Target: "/"})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/fanout"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func TestPresenceEvents(t *testing.T) {
@@ -122,7 +123,7 @@ func TestPresenceAcrossSleepOfTheRoom(t *testing.T) {
 	w.sees("w")
 	b.sleeps()
 	w.conn.Close()
-	waitFor(t, "the hub is gone", func() bool { return b.System.Stats().Outlets == 0 })
+	wait.Until(t, "the hub is gone", func() bool { return b.System.Stats().Outlets == 0 })
 	again := b.watch(watching("again", "a"))
 	again.sees("again")
 }
@@ -207,11 +208,11 @@ func TestPresenceOfASlowStream(t *testing.T) {
 		}
 	}
 	flood() // more than fits into the buffers of the connection
-	waitFor(t, "it is parked", func() bool { return b.Parked() == 1 })
+	wait.Until(t, "it is parked", func() bool { return b.Parked() == 1 })
 	b.connect(whose("", "x", "a"))
-	waitFor(t, "the other is there", func() bool { return len(b.clients(key("a"))) == 2 })
+	wait.Until(t, "the other is there", func() bool { return len(b.clients(key("a"))) == 2 })
 	flood()
-	waitFor(t, "it has skipped", func() bool { return b.Skipped(fanout.Gap) > 0 })
+	wait.Until(t, "it has skipped", func() bool { return b.Skipped(fanout.Gap) > 0 })
 	w.sees("w", "x")
 	w.counted(t, "list", 2)
 }

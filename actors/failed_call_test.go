@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // purse has a number of coins in its storage and in a field. Another field counts the requests.
@@ -113,7 +114,7 @@ func TestFailedCallLeavesOthersAlone(t *testing.T) {
 			t.Errorf("held back, then answered %s, %v", r.Body, err)
 		}
 	})
-	waitFor(t, "the request is held back", func() bool { return starts.Load() == 1 })
+	wait.Until(t, "the request is held back", func() bool { return starts.Load() == 1 })
 	if _, err := b.ask("a", "/store-refuse"); !sameError(err, actors.Refuse(http.StatusConflict, "no", "No.")) {
 		t.Error(err)
 	}
@@ -121,7 +122,7 @@ func TestFailedCallLeavesOthersAlone(t *testing.T) {
 		t.Error(err)
 	}
 	waiting.Wait()
-	waitFor(t, "the behaviour is made anew", func() bool {
+	wait.Until(t, "the behaviour is made anew", func() bool {
 		_, err := b.ask("a", "/refuse")
 		return sameError(err, actors.Refuse(http.StatusConflict, "no", "No.")) && starts.Load() == 2
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -63,7 +64,7 @@ func TestNothingLeavesBeforeTheCommit(t *testing.T) {
 		b.publish("a", 1)
 		answered.Store(true)
 	})
-	waitFor(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
 	if h, err := b.History(ctx(t), key("a")); err != nil || len(h) != 0 {
 		t.Errorf("history %v, %v before the commit", h, err)
 	}

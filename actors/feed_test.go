@@ -10,6 +10,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/fanout"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestFeed lets one of two streams not read. It is closed as slow. The other one gets everything, also
@@ -38,7 +39,7 @@ func TestFeed(t *testing.T) {
 	_, slow := attach()
 	reader, ended := attach()
 	lines := bufio.NewReader(reader)
-	_ = reader.SetReadDeadline(time.Now().Add(patience))
+	_ = reader.SetReadDeadline(time.Now().Add(wait.Timeout))
 	expect := func(want string) {
 		t.Helper()
 		if got, err := lines.ReadString('\n'); got != want {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -256,7 +257,7 @@ func TestFetchSameKeyAtOnce(t *testing.T) {
 					}
 				})
 			}
-			waitFor(t, "all have called and the first is held", func() bool {
+			wait.Until(t, "all have called and the first is held", func() bool {
 				return arrived.Load() == callers && g.waiting.Load() == 1
 			})
 			other := call

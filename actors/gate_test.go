@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -31,7 +32,7 @@ func TestNothingLeavesARoomBeforeTheCommit(t *testing.T) {
 		})
 	}
 	turn(everything)
-	waitFor(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
 	saw := make(chan struct{}, 3)
 	turn(func(c *actors.Context) error { // reads only
 		wants(t, c.Storage(), map[string]string{"traces": "of it"})
@@ -65,7 +66,7 @@ func TestNothingLeavesARoomBeforeTheCommit(t *testing.T) {
 		e := s.next()
 		got[e.Name+" "+e.ID]++
 	}
-	waitFor(t, "the alarm rings and both calls are made", func() bool { return behaviour.seen.Load() == 3 })
+	wait.Until(t, "the alarm rings and both calls are made", func() bool { return behaviour.seen.Load() == 3 })
 	h, err := b.History(ctx(t), test("a"))
 	if err != nil || len(h) != 2 || h[0].Event != "trace" || h[1].Event != "third" {
 		t.Fatalf("history %+v, %v", h, err)
@@ -169,7 +170,7 @@ func TestCommitFails(t *testing.T) {
 			t.Errorf("the call that is not committed: %v", err)
 		}
 	})
-	waitFor(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
 	read := make(chan struct{})
 	work.Go(func() {
 		err := s.turn(b, "a", func(c *actors.Context) error {

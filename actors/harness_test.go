@@ -13,6 +13,7 @@ import (
 	"github.com/parlor-sse/parlor/actors/fanout"
 	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/cluster"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -135,7 +136,7 @@ func resume(id string, rooms ...string) actors.SubscribeRequest {
 func (s *stream) fill() bool {
 	s.t.Helper()
 	var buf [4096]byte
-	_ = s.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = s.conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 	n, err := s.conn.Read(buf[:])
 	if perr := s.p.Feed(buf[:n], func(e sse.Event) {
 		e.Data = slices.Clone(e.Data)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestHeldAnswerIsLost checks answers that are held back and never given: because that takes too
@@ -13,7 +14,6 @@ import (
 // only at their own timeout.
 func TestHeldAnswerIsLost(t *testing.T) {
 	t.Parallel()
-	const patience = time.Minute
 	for name, end := range map[string]func(h *holder, f *kindFleet, room string){
 		"too long": func(*holder, *kindFleet, string) {},
 		"activation ends": func(h *holder, f *kindFleet, room string) {
@@ -37,7 +37,7 @@ func TestHeldAnswerIsLost(t *testing.T) {
 				go func() {
 					call := post(room, "/hold")
 					call.Key = key
-					_, err := f.nodes["n1"].Call(within(t, patience), call)
+					_, err := f.nodes["n1"].Call(within(t, wait.Timeout), call)
 					told <- err
 				}()
 			}
@@ -45,7 +45,7 @@ func TestHeldAnswerIsLost(t *testing.T) {
 			held := time.Now()
 			end(h, f, room)
 			for range 2 {
-				if err := <-told; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(held) > patience/2 {
+				if err := <-told; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(held) > wait.Timeout/2 {
 					t.Errorf("told %v after %v", err, time.Since(held))
 				}
 			}

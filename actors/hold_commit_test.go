@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestHeldAnswerWaitsForTheTurnThatGaveIt delays two commits: that of a call whose answer is held
@@ -36,7 +37,7 @@ func TestHeldAnswerWaitsForTheTurnThatGaveIt(t *testing.T) {
 		}
 		answered.Add(1)
 	})
-	waitFor(t, "the first commit is held up", func() bool { return commits.Load() == 1 })
+	wait.Until(t, "the first commit is held up", func() bool { return commits.Load() == 1 })
 	work.Go(func() { _, _ = b.ask("a", "/give?x") })
 	work.Go(func() { _, _ = b.ask("a", "/pass") })
 	<-passed // so the call that gives the answer has ended
@@ -44,8 +45,8 @@ func TestHeldAnswerWaitsForTheTurnThatGaveIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(gates[0])
-	waitFor(t, "the second commit is held up", func() bool { return commits.Load() == 2 })
-	waitFor(t, "the first is known to the room", func() bool {
+	wait.Until(t, "the second commit is held up", func() bool { return commits.Load() == 2 })
+	wait.Until(t, "the first is known to the room", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.StoredItems > 0
 	})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func wantError(t testing.TB, what string, err, want error) {
@@ -54,7 +55,7 @@ func TestHoldErrors(t *testing.T) {
 		}
 		told <- r
 	}()
-	waitFor(t, "a call is held", func() bool {
+	wait.Until(t, "a call is held", func() bool {
 		n := 0
 		s.do(b, "a", func(c *actors.Context) error { _, err := c.Storage().GetJSON("n", &n); return err })
 		return n == 1
@@ -93,7 +94,7 @@ func TestMaxHeld(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "some are refused", func() bool { return refused.Load() == 100 })
+	wait.Until(t, "some are refused", func() bool { return refused.Load() == 100 })
 	h.held(b, "a", actors.MaxHeld)
 	if _, err := b.ask("a", "/give?text"); err != nil {
 		t.Error(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // holder is a behaviour that holds back the answers to /hold, until a request to /give gives them.
@@ -58,7 +59,7 @@ func counted(c *actors.Context) error {
 // held waits until n calls whose answers are held back are committed.
 func (h *holder) held(b *bench, room string, n int) {
 	b.t.Helper()
-	waitFor(b.t, fmt.Sprintf("%d calls are held", n), func() bool {
+	wait.Until(b.t, fmt.Sprintf("%d calls are held", n), func() bool {
 		var got int
 		h.do(b, room, func(c *actors.Context) error {
 			_, err := c.Storage().GetJSON("n", &got)
@@ -85,7 +86,7 @@ func TestHold(t *testing.T) {
 	}
 	h.held(b, "a", callers)
 	h.do(b, "other", func(*actors.Context) error { return nil })
-	waitFor(t, "the other room sleeps", func() bool { return b.Stats().Rooms == 1 })
+	wait.Until(t, "the other room sleeps", func() bool { return b.Stats().Rooms == 1 })
 	if n := answered.Load(); n != 0 {
 		t.Errorf("%d were answered before the time", n)
 	}
@@ -122,7 +123,7 @@ func TestHoldIsGated(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	waitFor(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is held", func() bool { return g.waiting.Load() == 1 })
 	if _, err := b.Info(ctx(t), test("a")); err != nil || answered.Load() != 0 {
 		t.Errorf("answered before the commit: %d, %v", answered.Load(), err)
 	}
@@ -185,7 +186,7 @@ func TestHoldUnderAKey(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "all have called", func() bool { return arrived.Load() == callers })
+	wait.Until(t, "all have called", func() bool { return arrived.Load() == callers })
 	h.held(b, "a", 1)
 	other := call
 	other.Body = []byte("other")

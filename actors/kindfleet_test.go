@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
-	"github.com/parlor-sse/parlor/cluster/clustertest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -38,7 +38,7 @@ func (f *kindFleet) roomOf(owner string) string { return f.rooms(owner, 1)[0] }
 
 // definitely repeats something until its outcome is known, or until the timeout.
 func definitely[T any](try func() (T, error)) (got T, err error) {
-	for deadline := time.Now().Add(clustertest.Patience); ; {
+	for deadline := time.Now().Add(wait.Timeout); ; {
 		got, err = try()
 		unclear := actors.Retryable(err) || errors.Is(err, actors.ErrUnknownOutcome)
 		if !unclear || time.Now().After(deadline) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -129,7 +130,7 @@ func within(t testing.TB, d time.Duration) context.Context {
 // sleeps waits until no room is awake.
 func (b *bench) sleeps() {
 	b.t.Helper()
-	waitFor(b.t, "all rooms sleep", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(b.t, "all rooms sleep", func() bool { return b.Stats().Rooms == 0 })
 }
 
 // idle sets the time after which idle rooms go to sleep.

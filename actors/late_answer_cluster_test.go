@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestLateAnswerAfterARestart restarts a node while a room at another node still works on a request
@@ -32,7 +33,7 @@ func TestLateAnswerAfterARestart(t *testing.T) {
 	abandoned, giveUp := context.WithCancel(context.Background())
 	var before sync.WaitGroup
 	before.Go(func() { _, _ = f.nodes["n1"].Call(abandoned, post(rooms[0], "/private")) })
-	waitFor(t, "the first request is with its room", func() bool { return private.waiting.Load() == 1 })
+	wait.Until(t, "the first request is with its room", func() bool { return private.waiting.Load() == 1 })
 	f.kill("n1")
 	giveUp()
 	before.Wait()
@@ -49,7 +50,7 @@ func TestLateAnswerAfterARestart(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "the others are with their room", func() bool { return public.waiting.Load() == 1 })
+	wait.Until(t, "the others are with their room", func() bool { return public.waiting.Load() == 1 })
 	close(private.opened)
 	// Answers are sent in order, so the late one was sent before this one.
 	s.do(f.nodes["n2"], rooms[0], func(*actors.Context) error { return nil })
@@ -66,7 +67,7 @@ func TestRepetitionIsTurnedAway(t *testing.T) {
 	f := &kindFleet{kind: slow, fleet: newFleetOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), "n1", "n2", "n3")}
 	room, front := test(f.roomOf("n2")), f.nodes["n1"]
 	var err error
-	waitFor(t, "the room has got the message", func() bool {
+	wait.Until(t, "the room has got the message", func() bool {
 		_, err = front.Publish(ctx(t), actors.Publication{Room: room, Body: []byte(`{}`)})
 		return !errors.Is(err, actors.ErrUnavailable)
 	})

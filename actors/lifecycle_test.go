@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func TestSleepAndWake(t *testing.T) {
@@ -16,7 +17,7 @@ func TestSleepAndWake(t *testing.T) {
 	s := b.connect(on("a")).greeted()
 	r := b.publish("a", 1)
 	s.expect(1, 1)
-	waitFor(t, "the room sleeps although a stream is open", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "the room sleeps although a stream is open", func() bool { return b.Stats().Rooms == 0 })
 	if got := b.Stats(); got.Streams != 1 {
 		t.Fatalf("stats %+v", got)
 	}
@@ -25,7 +26,7 @@ func TestSleepAndWake(t *testing.T) {
 		t.Errorf("after it woke: %+v", next)
 	}
 	s.expect(2, 2)
-	waitFor(t, "it sleeps again", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "it sleeps again", func() bool { return b.Stats().Rooms == 0 })
 	i, err := b.Info(ctx(t), key("a"))
 	if err != nil || i.ConnectionCount != 1 || i.Seq != 2 {
 		t.Errorf("info %+v, %v", i, err)
@@ -51,7 +52,7 @@ func TestHubLingersAndLeaves(t *testing.T) {
 	b := open(t, memory(t, 10), func(c *actors.Config) { c.Linger = 30 * time.Millisecond })
 	s := b.connect(on("a")).greeted()
 	s.conn.Close()
-	waitFor(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 && b.Stats().Streams == 0 })
+	wait.Until(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 && b.Stats().Streams == 0 })
 	i, err := b.Info(ctx(t), key("a"))
 	if err != nil || i.ConnectionCount != 0 {
 		t.Errorf("info %+v, %v", i, err)
@@ -65,11 +66,11 @@ func TestLeavingWakesNobody(t *testing.T) {
 	b := open(t, memory(t, 10), func(c *actors.Config) { c.Idle, c.Linger = 10*time.Millisecond, 10*time.Millisecond })
 	s := b.connect(on("a")).greeted()
 	s.conn.Close()
-	waitFor(t, "nothing is left", func() bool { return b.Stats() == actors.Stats{} })
+	wait.Until(t, "nothing is left", func() bool { return b.Stats() == actors.Stats{} })
 	s = b.connect(on("a")).greeted()
-	waitFor(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
 	s.conn.Close()
-	waitFor(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 })
+	wait.Until(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 })
 }
 
 func TestCancel(t *testing.T) {
@@ -85,7 +86,7 @@ func TestCancel(t *testing.T) {
 	if closed != 1 {
 		t.Errorf("Closed was called %d times", closed)
 	}
-	waitFor(t, "the hubs are gone", func() bool { return b.Stats().Outlets == 0 })
+	wait.Until(t, "the hubs are gone", func() bool { return b.Stats().Outlets == 0 })
 }
 
 func TestDrainRefusesStreams(t *testing.T) {

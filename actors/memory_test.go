@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	guarding "github.com/parlor-sse/parlor/persistence/memory"
 )
 
@@ -79,10 +80,10 @@ func TestMemoryIsFull(t *testing.T) {
 	var running sync.WaitGroup
 	running.Go(func() { guard.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	waitFor(t, "the guard has measured", func() bool { runtime.GC(); return guard.Used() > guarding.Exhausted })
+	wait.Until(t, "the guard has measured", func() bool { runtime.GC(); return guard.Used() > guarding.Exhausted })
 	for streams[5].next().Name != "unavailable" { // updates may come first
 	}
-	waitFor(t, "only the other rooms have streams and hubs", func() bool { st := b.Stats(); return st.Streams == 7 && st.Outlets == 7 })
+	wait.Until(t, "only the other rooms have streams and hubs", func() bool { st := b.Stats(); return st.Streams == 7 && st.Outlets == 7 })
 	if _, err := b.Subscribe(ctx(t), on("room-0")); !errors.Is(err, actors.ErrOverloaded) {
 		t.Errorf("subscribe: %v, want ErrOverloaded", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // only returns a request for a stream that has to be the only one of its user.
@@ -48,7 +49,7 @@ func TestOneStreamAUser(t *testing.T) {
 	for i := range 3 {
 		next := b.connect(only("anna", fmt.Sprint(i), "b")).greeted()
 		by := last.replaced("anna")
-		waitFor(t, "the stream that took its place is there", func() bool {
+		wait.Until(t, "the stream that took its place is there", func() bool {
 			list, _, err := b.Subscribers(ctx(t), key("b"))
 			return err == nil && len(list) > 0 && list[len(list)-1].ID == by
 		})
@@ -62,7 +63,7 @@ func TestOneStreamAUser(t *testing.T) {
 	if rooms, _ := b.Rooms("", 10); len(rooms) != 2 {
 		t.Errorf("rooms %+v, want a and b", rooms)
 	}
-	waitFor(t, "the ended ones are gone", func() bool { return b.System.Stats().Streams == 3 })
+	wait.Until(t, "the ended ones are gone", func() bool { return b.System.Stats().Streams == 3 })
 }
 
 // userOf returns a user whose own room belongs to the node.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -41,7 +42,7 @@ func TestSubscribers(t *testing.T) {
 	}
 	b.connect(whose("anna", "phone", "a")).greeted()
 	b.connect(whose("", "kiosk", "a")).greeted()
-	waitFor(t, "both are there", func() bool { return len(b.clients(key("a"))) == 2 })
+	wait.Until(t, "both are there", func() bool { return len(b.clients(key("a"))) == 2 })
 	list, _, err := b.Subscribers(ctx(t), key("a"))
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +60,7 @@ func TestDisconnect(t *testing.T) {
 	b := open(t, memory(t, 10), nil)
 	phone := []*stream{b.connect(whose("", "phone", "a")).greeted(), b.connect(whose("", "phone", "a")).greeted()}
 	other := b.connect(whose("", "", "a")).greeted()
-	waitFor(t, "all are there", func() bool { return len(b.clients(key("a"))) == 3 })
+	wait.Until(t, "all are there", func() bool { return len(b.clients(key("a"))) == 3 })
 	for client, want := range map[string]int{"": 0, "nobody": 0, strings.Repeat("x", 1000): 0, "phone": 2} {
 		if n, err := b.Disconnect(ctx(t), key("a"), client); n != want || err != nil {
 			t.Errorf("disconnecting %.9q ends %d, %v, want %d", client, n, err, want)
@@ -78,7 +79,7 @@ func TestTargetedAtAUser(t *testing.T) {
 	phone, desk := b.connect(whose("anna", "phone", "a")).greeted(), b.connect(whose("anna", "desk", "a")).greeted()
 	other := b.connect(whose("bert", "anna", "a")).greeted()
 	nobody := b.connect(whose("", "", "a")).greeted()
-	waitFor(t, "all are there", func() bool { return len(b.clients(key("a"))) == 4 })
+	wait.Until(t, "all are there", func() bool { return len(b.clients(key("a"))) == 4 })
 	r, err := b.Publish(ctx(t), actors.Publication{Room: key("a"), User: "anna", Body: []byte(`{"n":1}`)})
 	if err != nil || r.Subscribers != 2 || r.ID.Seq != 0 || r.Durability != actors.DurabilityMemory {
 		t.Errorf("receipt %+v, %v", r, err)

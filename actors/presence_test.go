@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func TestPresence(t *testing.T) {
@@ -55,7 +56,7 @@ func TestPresenceOfTheLast(t *testing.T) {
 	w.hears(t, "+x")
 	b.sleeps()
 	x.conn.Close()
-	waitFor(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 })
+	wait.Until(t, "the hub is gone", func() bool { return b.Stats().Outlets == 0 })
 	w.hears(t, "+x", "-x")
 	w.agrees(b, "a")
 }
@@ -122,7 +123,7 @@ func TestPresenceOfManyStreams(t *testing.T) {
 			streams[i][j] = b.listen("a", fmt.Sprint(i, ".", j))
 		}
 	}
-	waitFor(t, "all are told of", func() bool { return len(w.told.list()) == clients*each })
+	wait.Until(t, "all are told of", func() bool { return len(w.told.list()) == clients*each })
 	var work sync.WaitGroup
 	for i := range streams {
 		work.Go(func() {
@@ -136,7 +137,7 @@ func TestPresenceOfManyStreams(t *testing.T) {
 		})
 	}
 	work.Wait()
-	waitFor(t, "all are gone", func() bool { return len(w.told.list()) >= 2*clients*each })
+	wait.Until(t, "all are gone", func() bool { return len(w.told.list()) >= 2*clients*each })
 	for i := range streams {
 		for j := range streams[i] {
 			client := fmt.Sprint(i, ".", j)
@@ -170,7 +171,7 @@ func TestPresenceByHalf(t *testing.T) {
 			b := open(t, memory(t, 10), with(kind(of(w))))
 			listening := func(n int) {
 				t.Helper()
-				waitFor(t, fmt.Sprintf("%d listen", n), func() bool {
+				wait.Until(t, fmt.Sprintf("%d listen", n), func() bool {
 					got, counted := -1, -1
 					w.do(b, "a", func(c *actors.Context) error {
 						got, counted = len(c.Subscribers()), c.Listeners()

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -92,7 +93,7 @@ func TestPublisher(t *testing.T) {
 	}
 	b := open(t, memory(t, 10), with(kind(new(doorman))))
 	s := b.connect(sub("a")).greeted()
-	waitFor(t, "the stream is counted", func() bool {
+	wait.Until(t, "the stream is counted", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.ConnectionCount == 1
 	})
@@ -168,7 +169,7 @@ func TestPublisherOfTargeted(t *testing.T) {
 	}))))
 	me, other := b.listen("a", "me"), b.listen("a", "you")
 	me.bookmark()
-	waitFor(t, "both are counted", func() bool {
+	wait.Until(t, "both are counted", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.ConnectionCount == 2
 	})
@@ -230,7 +231,7 @@ func TestPublisherSameKeyAtOnce(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "the first is being looked at", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the first is being looked at", func() bool { return g.waiting.Load() == 1 })
 	if _, err := b.Publish(ctx(t), actors.Publication{Room: test("a"), Body: []byte(`{}`), Key: "k"}); !errors.Is(err, actors.ErrKeyConflict) {
 		t.Errorf("another body meanwhile: %v", err)
 	}
@@ -258,7 +259,7 @@ func TestManyKeysUnderWay(t *testing.T) {
 			t.Errorf("the call that blocks: %v", err)
 		}
 	})
-	waitFor(t, "a call blocks", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "a call blocks", func() bool { return g.waiting.Load() == 1 })
 	var arrived atomic.Int32
 	for i := range callers {
 		work.Go(func() {
@@ -269,7 +270,7 @@ func TestManyKeysUnderWay(t *testing.T) {
 			count(t, r, err)
 		})
 	}
-	waitFor(t, "all were asked", func() bool { return arrived.Load() == callers })
+	wait.Until(t, "all were asked", func() bool { return arrived.Load() == callers })
 	// Info waits behind the calls in the mailbox.
 	if i, err := b.Info(ctx(t), test("a")); err != nil || i.Seq != 0 {
 		t.Errorf("info %+v, %v", i, err)

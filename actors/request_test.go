@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestCallerGivesUp cancels a publish long before its deadline, while the commit is in progress.
@@ -22,14 +23,14 @@ func TestCallerGivesUp(t *testing.T) {
 		_, err := b.Publish(ctx, actors.Publication{Room: key("a"), Event: "message", Body: []byte("{}")})
 		outcome <- err
 	}()
-	waitFor(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
 	cancel()
 	select {
 	case err := <-outcome:
 		if !errors.Is(err, actors.ErrUnknownOutcome) {
 			t.Error(err)
 		}
-	case <-time.After(patience):
+	case <-time.After(wait.Timeout):
 		t.Error("still waiting")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestSends sends events that are not kept to all streams, to one client and to nobody, and ends
@@ -25,7 +26,7 @@ func TestSends(t *testing.T) {
 	plain := sub("a")
 	plain.Framing = actors.Plain
 	streams["plain"] = b.connect(plain)
-	waitFor(t, "all are counted", func() bool {
+	wait.Until(t, "all are counted", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.ConnectionCount == 3
 	})

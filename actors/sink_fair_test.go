@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -101,9 +102,9 @@ func TestSinkOverflowIsFair(t *testing.T) {
 			for o := range others {
 				b.send(fmt.Sprint("other", o), fmt.Appendf(nil, `{"n":1,"x":"%02000d"}`, 0))
 			}
-			waitFor(t, "the bound is kept", func() bool { return b.Sinks()[0].Bytes <= sinkBound })
+			wait.Until(t, "the bound is kept", func() bool { return b.Sinks()[0].Bytes <= sinkBound })
 			c.goOn()
-			waitFor(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
+			wait.Until(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
 			for o := range others {
 				c.got.expect(t, key(fmt.Sprint("other", o)), 1)
 			}
@@ -179,7 +180,7 @@ func TestSinkOverflowOfSlowRoom(t *testing.T) {
 	}
 	leave()
 	s.goOn()
-	waitFor(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
+	wait.Until(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
 	got := len(s.of(key("greedy")))
 	for o := range others {
 		got += len(s.of(key(fmt.Sprint("other", o))))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -70,7 +71,7 @@ func (c *collector) of(room persistence.RoomKey) []persistence.Record {
 // expect waits until the sink has the messages 1 to n of a room, and checks their order.
 func (c *collector) expect(t *testing.T, room persistence.RoomKey, n int) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%s has %d messages delivered", room.Name, n), func() bool { return len(c.of(room)) >= n })
+	wait.Until(t, fmt.Sprintf("%s has %d messages delivered", room.Name, n), func() bool { return len(c.of(room)) >= n })
 	for i, rec := range c.of(room) {
 		var body struct{ N int }
 		if err := json.Unmarshal(rec.Data, &body); err != nil || rec.Seq != uint64(i+1) || body.N != i+1 {
@@ -112,7 +113,7 @@ func TestSinkIsAway(t *testing.T) {
 	}
 	c.setAway(false)
 	c.expect(t, key("a"), 50)
-	waitFor(t, "nothing waits", func() bool { s := b.Sinks(); return s[0].Waiting == 0 && s[0].Bytes == 0 && s[0].Failing == 0 })
+	wait.Until(t, "nothing waits", func() bool { s := b.Sinks(); return s[0].Waiting == 0 && s[0].Bytes == 0 && s[0].Failing == 0 })
 }
 
 // TestSinkOutlastsTheNode closes a node while the sink is away. When the node is opened again, it
@@ -139,7 +140,7 @@ func TestSinkLeavesNoTrace(t *testing.T) {
 		b.publish("a", n)
 	}
 	c.expect(t, key("a"), 30)
-	waitFor(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
 	state, err := store.Load(key("a"))
 	if err != nil || state.Items != 0 || state.Alarm != (persistence.Alarm{}) {
 		t.Errorf("stored: %d items, alarm %v, %v", state.Items, state.Alarm, err)
@@ -169,7 +170,7 @@ func TestSinkOverflow(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	c.setAway(false)
-	waitFor(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
+	wait.Until(t, "the rest is delivered", func() bool { return b.Sinks()[0].Waiting == 0 })
 	got := c.of(key("a"))
 	if newest := got[len(got)-1]; newest.Seq != n || int64(len(got))+s.Dropped != n {
 		t.Errorf("delivered %d up to %d, dropped %d", len(got), newest.Seq, s.Dropped)
@@ -208,7 +209,7 @@ func TestSinkBesideAlarm(t *testing.T) {
 	}
 	s.do(b, "a", func(ctx *actors.Context) error { return ctx.Storage().SetAlarm(time.Now().Add(50 * time.Millisecond)) })
 	<-rings
-	waitFor(t, "the alarm is gone", func() bool {
+	wait.Until(t, "the alarm is gone", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.Alarm == ""
 	})
@@ -298,13 +299,13 @@ func TestHooks(t *testing.T) {
 		}
 		return n
 	}
-	waitFor(t, "all are told of", func() bool { return hooks(actors.HookJoin) == 6 && hooks(actors.HookOccupied) == 1 })
+	wait.Until(t, "all are told of", func() bool { return hooks(actors.HookJoin) == 6 && hooks(actors.HookOccupied) == 1 })
 	f.kill("n2")
 	f.any().publish(room, 1)
 	for _, s := range streams {
 		s.conn.Close()
 	}
-	waitFor(t, "all have left", func() bool { return hooks(actors.HookLeave) == 6 && hooks(actors.HookVacated) == 1 })
+	wait.Until(t, "all have left", func() bool { return hooks(actors.HookLeave) == 6 && hooks(actors.HookVacated) == 1 })
 	if n := len(c.of(key(room))); n != 14 {
 		t.Errorf("%d hooks told, want 14", n)
 	}
@@ -319,11 +320,11 @@ func TestHooksWait(t *testing.T) {
 	hooking := func(cfg *actors.Config) { cfg.Hooks = c }
 	b := open(t, store, hooking)
 	b.connect(on("a")).greeted()
-	waitFor(t, "it is told", func() bool { return b.Sinks()[0].Failing == 1 })
+	wait.Until(t, "it is told", func() bool { return b.Sinks()[0].Failing == 1 })
 	b.close()
 	c.setAway(false)
 	open(t, store, hooking).publish("a", 1)
-	waitFor(t, "both hooks are delivered", func() bool { return len(c.of(key("a"))) == 2 })
+	wait.Until(t, "both hooks are delivered", func() bool { return len(c.of(key("a"))) == 2 })
 	got := c.of(key("a"))
 	if got[0].Event != actors.HookOccupied || got[1].Event != actors.HookVacated {
 		t.Errorf("told %s, then %s", got[0].Event, got[1].Event)
@@ -337,7 +338,7 @@ func TestRoomSleepsBetweenTries(t *testing.T) {
 	pausing := func(cfg *actors.Config) { cfg.Hooks, cfg.Idle = pauser{}, 20*time.Millisecond }
 	b := open(t, store, pausing)
 	b.connect(on("a")).greeted()
-	waitFor(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
 	state, err := store.Load(key("a"))
 	if ahead := time.Until(time.UnixMilli(state.Alarm.At)); err != nil || ahead < 50*time.Minute || ahead > 2*time.Hour {
 		t.Errorf("the alarm is in %s, %v", ahead, err)

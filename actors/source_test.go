@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -75,7 +76,7 @@ func TestSourceBeforeTheCommit(t *testing.T) {
 		outcomes <- err
 	}
 	go publish(7, false)
-	waitFor(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the commit is under way", func() bool { return g.waiting.Load() == 1 })
 	go publish(7, true)
 	go publish(4, true)
 	if _, err := b.Info(ctx(t), key("a")); err != nil || answered.Load() != 0 {
@@ -108,7 +109,7 @@ func TestSourceOutOfTurn(t *testing.T) {
 		return c
 	}
 	now := publish(ctx(t), 7)
-	waitFor(t, "the room looks at it", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the room looks at it", func() bool { return g.waiting.Load() == 1 })
 	if o := <-publish(ctx(t), 8); !errors.Is(o.error, actors.ErrOverloaded) {
 		t.Errorf("the next: %+v", o)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // startAgain is the shortest time between two attempts to start a room.
@@ -55,7 +56,7 @@ func TestStart(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "the room starts", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "the room starts", func() bool { return g.waiting.Load() == 1 })
 	close(g.opened)
 	callers.Wait()
 	if n := starts.Load(); n != 1 {
@@ -104,7 +105,7 @@ func TestStartFails(t *testing.T) {
 				t.Errorf("started twice within %v", took)
 			}
 			healed.Store(true)
-			waitFor(t, "the room starts after all", func() bool {
+			wait.Until(t, "the room starts after all", func() bool {
 				err := s.turn(b, "a", func(c *actors.Context) error {
 					wants(t, c.Storage(), map[string]string{"x": "1"})
 					return nil

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestStubErrors calls rooms that can't answer.
@@ -101,11 +102,11 @@ func TestMaxCalls(t *testing.T) {
 	for range 3 {
 		work.Go(func() { s.do(b, "a", call) })
 	}
-	waitFor(t, "all turns have ended", func() bool { return turns.Load() == 3 })
+	wait.Until(t, "all turns have ended", func() bool { return turns.Load() == 3 })
 	close(g.opened)
 	work.Wait()
 	came.wait(t, actors.MaxCalls)
-	waitFor(t, "nothing is under way", func() bool {
+	wait.Until(t, "nothing is under way", func() bool {
 		ok := false
 		s.do(b, "a", func(c *actors.Context) error {
 			ok = c.Room(testKind, "b").Fetch(get("/x"), nil) == nil

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // get returns a request for another room.
@@ -46,7 +47,7 @@ func (a *answers) list() []string {
 // wait waits until there are n answers, and returns them all.
 func (a *answers) wait(t testing.TB, n int) []string {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%d answers come back", n), func() bool { return len(a.list()) >= n })
+	wait.Until(t, fmt.Sprintf("%d answers come back", n), func() bool { return len(a.list()) >= n })
 	return a.list()
 }
 
@@ -193,9 +194,9 @@ func TestStubKeepsAwake(t *testing.T) {
 	b := open(t, memory(t, 10), all(with(kind(&s)), idle(5*time.Millisecond)))
 	s.on("/slow", func(*actors.Context, http.ResponseWriter, *http.Request) error { return g.pass() })
 	s.do(b, "a", func(c *actors.Context) error { return c.Room(testKind, "b").Fetch(get("/slow"), came.note()) })
-	waitFor(t, "b is asked", func() bool { return g.waiting.Load() == 1 })
+	wait.Until(t, "b is asked", func() bool { return g.waiting.Load() == 1 })
 	s.do(b, "c", func(*actors.Context) error { return nil })
-	waitFor(t, "c sleeps, as a would", func() bool { return b.Stats().Rooms == 2 })
+	wait.Until(t, "c sleeps, as a would", func() bool { return b.Stats().Rooms == 2 })
 	close(g.opened)
 	if got := came.wait(t, 1)[0]; got != "200  <nil>" {
 		t.Errorf("came back %q", got)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -44,7 +45,7 @@ func TestSubscriberData(t *testing.T) {
 	b := open(t, memory(t, 10), all(with(kind(d)), idle(1)))
 	anna := b.connect(client("anna")).greeted()
 	anna.lastID(func(string) bool { return true })
-	waitFor(t, "the stream has its number", func() bool {
+	wait.Until(t, "the stream has its number", func() bool {
 		return d.turn(b, "a", func(c *actors.Context) error {
 			if all := c.Subscribers(); len(all) != 1 || string(all[0].Data) != `{"number":1}` {
 				return fmt.Errorf("subscribers are %+v", all)
@@ -98,7 +99,7 @@ func TestSendToOthers(t *testing.T) {
 	for _, name := range []string{"anna", "ben", "cleo"} {
 		streams[name] = b.connect(client(name)).greeted()
 	}
-	waitFor(t, "all are there", func() bool {
+	wait.Until(t, "all are there", func() bool {
 		list, _, err := b.Subscribers(ctx(t), test("a"))
 		return err == nil && len(list) == len(streams)
 	})

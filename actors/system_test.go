@@ -12,6 +12,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/cluster/clustertest/leaks"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -173,7 +174,7 @@ func TestIdempotencyKeys(t *testing.T) {
 		}
 	}
 	check("at once")
-	waitFor(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
+	wait.Until(t, "the room sleeps", func() bool { return b.Stats().Rooms == 0 })
 	check("after the room slept")
 	other, err := pub("k2", `{"n":3}`)
 	if err != nil || other.ID.Seq != 2 {
@@ -320,7 +321,7 @@ func TestTargeted(t *testing.T) {
 	mine.Client = "me"
 	s1, s2 := b.connect(mine).greeted(), b.connect(mine).greeted()
 	other := b.connect(on("a")).greeted()
-	waitFor(t, "three streams are counted", func() bool {
+	wait.Until(t, "three streams are counted", func() bool {
 		i, err := b.Info(ctx(t), key("a"))
 		return err == nil && i.ConnectionCount == 3
 	})
@@ -379,21 +380,5 @@ func TestHeartbeats(t *testing.T) {
 	silent := b.connect(resume(r.ID.String(), "a")).greeted()
 	for silent.p.Comments() < 2 {
 		silent.fill()
-	}
-}
-
-// patience is the timeout of all waits. It is long because the machine may be busy, and because a
-// room with messages for a sink is checked only every half minute.
-const patience = time.Minute
-
-// waitFor checks the condition again and again until it holds, or until the timeout.
-func waitFor(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(time.Millisecond)
 	}
 }

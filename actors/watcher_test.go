@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // watcher is a behaviour that stores who is on the room, and records what it is told. Several nodes
@@ -73,7 +74,7 @@ func (w *watcher) count(what string) int {
 func (w *watcher) hears(t testing.TB, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	waitFor(t, fmt.Sprintf("the behaviour hears %v", want), func() bool { return len(w.told.list()) >= len(want) })
+	wait.Until(t, fmt.Sprintf("the behaviour hears %v", want), func() bool { return len(w.told.list()) >= len(want) })
 	if got := slices.Sorted(slices.Values(w.told.list())); !slices.Equal(got, want) {
 		t.Errorf("the behaviour hears %v, want %v", got, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // worker is a behaviour with work that has many steps, and that is resumed after the node was
@@ -55,7 +56,7 @@ func keeps(history int) func(*actors.Config) { return func(c *actors.Config) { c
 // tokens checks that the room has sent each token once and in order.
 func tokens(t *testing.T, b *bench, want int) {
 	t.Helper()
-	waitFor(t, "all tokens are there", func() bool {
+	wait.Until(t, "all tokens are there", func() bool {
 		h, err := b.History(ctx(t), test("a"))
 		return err == nil && len(h) == want
 	})
@@ -73,7 +74,7 @@ func TestWorkBesideTheRoom(t *testing.T) {
 	w := &worker{steps: 100, stop: make(chan struct{})}
 	b := open(t, memory(t, 100), all(with(kind(w)), keeps(100), idle(10*time.Millisecond)))
 	w.do(b, "a", w.answer)
-	waitFor(t, "the first token is there", func() bool {
+	wait.Until(t, "the first token is there", func() bool {
 		h, err := b.History(ctx(t), test("a"))
 		return err == nil && len(h) == 1
 	})
@@ -100,7 +101,7 @@ func TestWorkIsResumed(t *testing.T) {
 	w := &worker{steps: 60, stop: make(chan struct{})}
 	b := open(t, store, all(with(kind(w)), keeps(100)))
 	w.do(b, "a", w.answer)
-	waitFor(t, "the first token is there", func() bool {
+	wait.Until(t, "the first token is there", func() bool {
 		h, err := b.History(ctx(t), test("a"))
 		return err == nil && len(h) == 1
 	})
@@ -130,7 +131,7 @@ func TestWorkFails(t *testing.T) {
 	if err := <-told; !errors.Is(err, no) {
 		t.Errorf("a step failed with %v, want what it returned", err)
 	}
-	waitFor(t, "both names are free", func() bool {
+	wait.Until(t, "both names are free", func() bool {
 		return s.turn(b, "a", func(c *actors.Context) error {
 			idle := func(*actors.Work) error { return nil }
 			return errors.Join(c.Go("panics", idle), c.Go("fails", idle))

@@ -11,6 +11,7 @@ import (
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cluster/clustertest"
 	"github.com/parlor-sse/parlor/cluster/clustertest/leaks"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -171,7 +172,7 @@ func TestLeave(t *testing.T) {
 		if name == "" {
 			name = n.Running()[0]
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		if err := n.Node(name).Leave(ctx); err != nil {
 			t.Fatalf("leave: %v; %s", err, n)
@@ -254,7 +255,7 @@ func failure(t *testing.T, n *clustertest.Net, name string) error {
 	select {
 	case err := <-n.Node(name).Failed():
 		return err
-	case <-time.After(clustertest.Patience):
+	case <-time.After(wait.Timeout):
 		t.Fatalf("%s goes on; %s", name, n)
 		return nil
 	}

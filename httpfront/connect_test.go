@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -147,7 +148,7 @@ func TestAttach(t *testing.T) {
 		t.Fatal(err)
 	}
 	stream := <-streams
-	eventually(t, "attached", func() bool { return stream.attached() != nil })
+	wait.Until(t, "attached", func() bool { return stream.attached() != nil })
 	if _, ok := stream.attached().(*net.TCPConn); !ok {
 		t.Errorf("attached to a %T", stream.attached())
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence/memory"
 )
@@ -19,7 +20,7 @@ func TestShortOfMemory(t *testing.T) {
 	var running sync.WaitGroup
 	running.Go(func() { guard.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	eventually(t, "the guard has measured", func() bool { runtime.GC(); return guard.Used() > memory.Short })
+	wait.Until(t, "the guard has measured", func() bool { runtime.GC(); return guard.Used() > memory.Short })
 	_, addr := start(t, &fakeRooms{}, func(c *httpfront.Config) { c.Guard = guard })
 
 	const head = "POST /broadcast HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -35,7 +36,7 @@ func (k *keptStreams) end(t *testing.T) {
 	s := k.open[0]
 	k.open = k.open[1:]
 	k.mu.Unlock()
-	eventually(t, "attached", func() bool { return s.attached() != nil })
+	wait.Until(t, "attached", func() bool { return s.attached() != nil })
 	s.end()
 }
 
@@ -97,7 +98,7 @@ func TestStreamsOfRoom(t *testing.T) {
 		t.Errorf("after one ended: %v, %v", first, second)
 	}
 	rooms.endAll(t)
-	eventually(t, "every place was given back", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_streams 0\n") })
+	wait.Until(t, "every place was given back", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_streams 0\n") })
 	if got := scrape(reg); !strings.Contains(got, `parlor_http_refused_total{reason="too_many_streams_in_room"} 4`) {
 		t.Errorf("not counted: %s", got)
 	}

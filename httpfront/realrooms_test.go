@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/httpfront/ticket"
 )
@@ -96,7 +97,7 @@ func TestRealRooms(t *testing.T) {
 		return streamsOf(t, roundTrip(t, addr, get("/rooms/mine/subscribers", operator)))
 	}
 	var first map[string]string
-	eventually(t, "bob and eve listen", func() bool {
+	wait.Until(t, "bob and eve listen", func() bool {
 		first = listening()
 		return len(first) == 2 && first["bob"] != "" && first["eve"] != ""
 	})
@@ -105,7 +106,7 @@ func TestRealRooms(t *testing.T) {
 	if got := bob(""); !strings.Contains(got, "event: replaced\n") {
 		t.Errorf("the stream that was replaced ended with %q", got)
 	}
-	eventually(t, "bob listens again", func() bool {
+	wait.Until(t, "bob listens again", func() bool {
 		now := listening()
 		return len(now) == 2 && now["eve"] == first["eve"] && now["bob"] != "" && now["bob"] != first["bob"]
 	})

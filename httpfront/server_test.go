@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -99,7 +100,7 @@ func TestMetrics(t *testing.T) {
 		}
 		_, _ = io.Copy(io.Discard, conn)
 	}
-	eventually(t, "all connections closed", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_connections 0\n") })
+	wait.Until(t, "all connections closed", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_connections 0\n") })
 	got := scrape(reg)
 	for _, want := range []string{
 		`parlor_http_refused_total{reason="bad_request"} 1`, `parlor_http_refused_total{reason="not_found"} 1`,
@@ -148,7 +149,7 @@ func TestShutdown(t *testing.T) {
 		defer cancel()
 		done <- srv.Shutdown(ctx)
 	}()
-	eventually(t, "the listener is closed", func() bool {
+	wait.Until(t, "the listener is closed", func() bool {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			_ = c.Close()

@@ -10,11 +10,11 @@ import (
 	"net/http"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/actorstest"
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -97,7 +97,7 @@ func TestLongStream(t *testing.T) {
 		}
 		return info.StoredBytes
 	}
-	eventually(t, "the room has moved old data away", func() bool { return stored(room("long")) < 6<<20 })
+	wait.Until(t, "the room has moved old data away", func() bool { return stored(room("long")) < 6<<20 })
 	rooms := map[string]bool{room("long").Name: true, room("fork").Name: true}
 	for _, part := range n.Room(durable.KindName, room("long").Name).Stored() {
 		var other struct{ Room string }
@@ -126,7 +126,7 @@ func TestLongStream(t *testing.T) {
 		n.want(http.StatusNoContent, "POST", "fork", part, "Content-Type", octets)
 		all = append(all, part...)
 	}
-	eventually(t, "the fork has moved data away", func() bool { return stored(room("fork")) < 6<<20 })
+	wait.Until(t, "the fork has moved data away", func() bool { return stored(room("fork")) < 6<<20 })
 	n.want(http.StatusBadRequest, "PUT", "not a fork", []byte("x"), "Stream-Forked-From", "/v1/stream/long", durable.HeaderForkedRoom, room("long").Name,
 		"Stream-Fork-Offset", "9999999999999999_0000000000000001")
 	n.want(http.StatusNoContent, "DELETE", "long", nil)
@@ -135,7 +135,7 @@ func TestLongStream(t *testing.T) {
 		t.Errorf("the fork has %d bytes, want %d", len(got), len(all))
 	}
 	n.want(http.StatusNoContent, "DELETE", "fork", nil)
-	eventually(t, "everything is erased", func() bool {
+	wait.Until(t, "everything is erased", func() bool {
 		for name := range rooms {
 			if len(n.Room(durable.KindName, name).Stored()) > 0 {
 				return false
@@ -153,7 +153,7 @@ func TestFailedFork(t *testing.T) {
 	n.want(http.StatusBadRequest, "PUT", "b", []byte(`{`), "Stream-Forked-From", "/v1/stream/a", durable.HeaderForkedRoom, room("a").Name)
 	n.want(http.StatusNotFound, "HEAD", "b", nil)
 	n.want(http.StatusNoContent, "DELETE", "a", nil)
-	eventually(t, "the stream is erased", func() bool { return n.do("HEAD", "a", nil).Status == http.StatusNotFound })
+	wait.Until(t, "the stream is erased", func() bool { return n.do("HEAD", "a", nil).Status == http.StatusNotFound })
 }
 
 // TestForkAgain deletes a fork and at once creates it again. The first one must not take the data of
@@ -169,14 +169,14 @@ func TestForkAgain(t *testing.T) {
 		n.want(http.StatusNoContent, "DELETE", "b", nil)
 		create()
 		n.want(http.StatusNoContent, "DELETE", "a", nil)
-		eventually(t, "the first fork is forgotten", func() bool {
+		wait.Until(t, "the first fork is forgotten", func() bool {
 			return len(n.Room(durable.KindName, room("b").Name).Stored()) == 2 // the state, and where the data is
 		})
 		if got, _ := n.read("b", durable.Start); string(got) != "text" {
 			t.Fatalf("try %d: the fork has %q", i, got)
 		}
 		n.want(http.StatusNoContent, "DELETE", "b", nil)
-		eventually(t, "the stream is erased", func() bool { return n.do("HEAD", "a", nil).Status == http.StatusNotFound })
+		wait.Until(t, "the stream is erased", func() bool { return n.do("HEAD", "a", nil).Status == http.StatusNotFound })
 	}
 }
 
@@ -191,16 +191,6 @@ func TestRefusedProducer(t *testing.T) {
 	n.want(http.StatusOK, "POST", "a", []byte("2"), append(producer, "6")...)
 	if got, _ := n.read("a", durable.Start); string(got) != "12" {
 		t.Errorf("the stream has %q", got)
-	}
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 30 s: %s", what)
-		}
 	}
 }
 

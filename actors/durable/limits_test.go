@@ -11,6 +11,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/actorstest"
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestLimits appends to streams that may not grow, and checks that reading, closing and deleting
@@ -112,7 +113,7 @@ func TestTooFast(t *testing.T) {
 		t.Fatalf("the stream has accepted %d appends of 500 bytes", accepted)
 	}
 	g.open("/keep")
-	eventually(t, "the stream accepts appends again", func() bool {
+	wait.Until(t, "the stream accepts appends again", func() bool {
 		return n.do("POST", "a", make([]byte, 500), "Content-Type", octets).Status == http.StatusNoContent
 	})
 	if got, _ := n.read("a", durable.Start); len(got) != (accepted+1)*500 {
@@ -141,7 +142,7 @@ func TestInterruptedFork(t *testing.T) {
 		go send("GET", "/wait", nil) // keeps the fork from taking the answer
 		<-g.waits
 		g.open("/fork")
-		eventually(t, "the source has noted the fork", func() bool { return len(n.Room(durable.KindName, room("a").Name).Stored()) == 3 })
+		wait.Until(t, "the source has noted the fork", func() bool { return len(n.Room(durable.KindName, room("a").Name).Stored()) == 3 })
 		n.Crash()
 		<-done
 		<-done

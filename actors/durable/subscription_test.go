@@ -17,6 +17,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/actorstest"
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // subscriber uses subscriptions as package httpfront does.
@@ -237,7 +238,7 @@ func TestNoStreamIsMissed(t *testing.T) {
 	}
 	work.Wait()
 	for i := range subscriptions {
-		eventually(t, fmt.Sprint("all streams are due in subscription ", i), func() bool {
+		wait.Until(t, fmt.Sprint("all streams are due in subscription ", i), func() bool {
 			wake := s.claim(http.StatusOK, fmt.Sprint(i), "w")
 			s.report(http.StatusNoContent, fmt.Sprint(i), durable.ReleasePath, wake, false)
 			return len(wake.Streams) == streams
@@ -365,7 +366,7 @@ func TestWebhookRetries(t *testing.T) {
 	s.append("a")
 	first := <-h.wakes
 	h.answers <- "500"
-	eventually(t, "the failure is visible", func() bool {
+	wait.Until(t, "the failure is visible", func() bool {
 		return s.answer(http.StatusOK)(s.Describe(context.Background(), "s", "")).Status == "failed"
 	})
 	again := <-h.wakes
@@ -388,7 +389,7 @@ func TestWebhookRetries(t *testing.T) {
 		t.Errorf("the next wake is %+v", next)
 	}
 	h.answers <- `{"done":true}`
-	eventually(t, "the answer acknowledges what was due", func() bool {
+	wait.Until(t, "the answer acknowledges what was due", func() bool {
 		all := s.answer(http.StatusOK)(s.Describe(context.Background(), "s", "")).Streams
 		return all[1].Path == "b" && all[1].Acked == next.Streams[0].Tail
 	})

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestEnds checks how a body ends, for a client that supports chunks and for one that does not. If
@@ -24,13 +26,13 @@ func TestEnds(t *testing.T) {
 					peers = append(peers, h.connect(func(s *Spec) { s.Head, s.Chunked = []byte("head\n"), chunked }))
 				}
 				h.append(1)
-				eventually(t, "the frame is sent", func() bool { return held(h.log) == 0 })
+				wait.Until(t, "the frame is sent", func() bool { return held(h.log) == 0 })
 				for i, chunked := range []bool{true, false} {
 					p := peers[i]
 					p.stream.Send([]byte("alone\n"))
 					p.stream.Close([]byte("bye\n"), reason)
 					p.expectClosed(reason)
-					_ = p.conn.SetReadDeadline(time.Now().Add(patience))
+					_ = p.conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 					head := make([]byte, len("head\n"))
 					if _, err := io.ReadFull(p.conn, head); err != nil || string(head) != "head\n" {
 						t.Fatalf("the head is %q, %v", head, err)

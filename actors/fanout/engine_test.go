@@ -14,10 +14,9 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
-)
 
-// patience is the timeout of every wait. It is long, for busy machines.
-const patience = 30 * time.Second
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+)
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -116,7 +115,7 @@ func (h *harness) connect(change func(*Spec)) *peer {
 
 func (p *peer) line() string {
 	p.t.Helper()
-	_ = p.conn.SetReadDeadline(time.Now().Add(patience))
+	_ = p.conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 	if !p.lines.Scan() {
 		p.t.Fatalf("stream ended: %v", p.lines.Err())
 	}
@@ -137,7 +136,7 @@ func (p *peer) expectClosed(want Reason) {
 		if got != want {
 			p.t.Fatalf("closed for reason %v, want %v", got, want)
 		}
-	case <-time.After(patience):
+	case <-time.After(wait.Timeout):
 		p.t.Fatalf("not closed, want reason %v", want)
 	}
 }
@@ -147,17 +146,6 @@ func (h *harness) append(n int) { h.log.Append(numbered(n, 0)) }
 // numbered returns a frame of one line: its number, and padding.
 func numbered(n, pad int) Frame {
 	return Frame{Chunk: NewChunk(fmt.Appendf(nil, "%d%s\n", n, strings.Repeat(" ", pad))), Note: n}
-}
-
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !cond() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 func TestEveryStreamGetsEverything(t *testing.T) {
@@ -183,7 +171,7 @@ func TestEveryStreamGetsEverything(t *testing.T) {
 			}
 		}
 		readers.Wait()
-		eventually(t, "the log drops what all were sent", func() bool { return held(h.log) == 0 })
+		wait.Until(t, "the log drops what all were sent", func() bool { return held(h.log) == 0 })
 		if s := h.engine.Stats(); s.Streams != streams || s.Frames < streams*frames {
 			t.Errorf("stats %+v", s)
 		}
@@ -248,7 +236,7 @@ func TestPeerLeaves(t *testing.T) {
 			leave(p)
 			p.expectClosed(ReasonClient)
 		}
-		eventually(t, "no stream is left", func() bool { return h.engine.Stats().Streams == 0 })
+		wait.Until(t, "no stream is left", func() bool { return h.engine.Stats().Streams == 0 })
 	})
 }
 
@@ -389,7 +377,7 @@ func TestDescriptorsComeBack(t *testing.T) {
 			q.expectClosed(ReasonKicked)
 			q.conn.Close()
 		}
-		eventually(t, "descriptors come back", func() bool { return descriptors(t) <= before })
+		wait.Until(t, "descriptors come back", func() bool { return descriptors(t) <= before })
 	})
 }
 

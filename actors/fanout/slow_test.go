@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // stall makes the socket's buffer small, so that the stream soon falls behind.
@@ -163,7 +165,7 @@ func TestFlood(t *testing.T) {
 			p.stream.Close(nil, ReasonKicked)
 		}
 		loops := int32(max(1, len(h.engine.detached.loops())))
-		eventually(t, "all are held", func() bool { return held.waiting.Load() == loops })
+		wait.Until(t, "all are held", func() bool { return held.waiting.Load() == loops })
 		event := numbered(1, 1000).Chunk.Data()
 		for range limit/len(event) + 100 {
 			flooded.stream.Send(event)

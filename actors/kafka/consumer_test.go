@@ -14,6 +14,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/cluster"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -49,7 +50,7 @@ func consume(t testing.TB, cfg kafka.Config, publish func(context.Context, actor
 
 func closed(t testing.TB, c *kafka.Consumer) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := c.Close(ctx); err != nil {
 		t.Error(err)
@@ -64,7 +65,7 @@ func write(t testing.TB, cfg kafka.Config, records ...*kgo.Record) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		t.Fatal(err)
@@ -86,7 +87,7 @@ func wantNumbered(t testing.TB, system *actors.System, count int, names ...strin
 	t.Helper()
 	for _, name := range names {
 		var got []string
-		eventually(t, fmt.Sprintf("%d messages in %s", count, name), func() error {
+		wait.Eventually(t, fmt.Sprintf("%d messages in %s", count, name), func() error {
 			if got = history(t, system, name); len(got) < count {
 				return fmt.Errorf("there are %d", len(got))
 			}
@@ -103,7 +104,7 @@ func wantNumbered(t testing.TB, system *actors.System, count int, names ...strin
 // history returns the event and the data of each message that a room keeps.
 func history(t testing.TB, system *actors.System, name string) []string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	records, err := system.History(ctx, room(name))
 	if err != nil {
@@ -161,13 +162,13 @@ func TestConsume(t *testing.T) {
 		`broadcast {"timestamp":1,"b":2}`, `price {"timestamp":2}`, `broadcast {"timestamp":4}`, `broadcast {"timestamp":5}`,
 		`broadcast {"timestamp":6}`,
 	}
-	eventually(t, "all are published", func() error {
+	wait.Eventually(t, "all are published", func() error {
 		if got := history(t, system, "lobby"); fmt.Sprint(got) != fmt.Sprint(want) {
 			return fmt.Errorf("got %q", got)
 		}
 		return nil
 	})
-	eventually(t, "all have been looked at", func() error {
+	wait.Eventually(t, "all have been looked at", func() error {
 		if n := metric(t, reg, "parlor_kafka_consumed_total"); n != 9 {
 			return fmt.Errorf("%v are consumed", n)
 		}

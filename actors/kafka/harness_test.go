@@ -15,13 +15,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/parlor-sse/parlor/actors/kafka"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// patience is the timeout for everything that a test waits for.
-const patience = 30 * time.Second
 
 // brokers starts brokers in this process. They are closed when the test ends.
 func brokers(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
@@ -84,8 +82,8 @@ func deliver(t testing.TB, p *kafka.Producer, key persistence.RoomKey, list []pe
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(patience):
-		t.Fatalf("done was not called for %s within %v", key, patience)
+	case <-time.After(wait.Timeout):
+		t.Fatalf("done was not called for %s within %v", key, wait.Timeout)
 		return nil
 	}
 }
@@ -99,13 +97,13 @@ func read(t testing.TB, cfg kafka.Config, topic string, count int) []*kgo.Record
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	var records []*kgo.Record
 	for len(records) < count {
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
-			t.Fatalf("%d records of %s came within %v, not %d", len(records), topic, patience, count)
+			t.Fatalf("%d records of %s came within %v, not %d", len(records), topic, wait.Timeout, count)
 		}
 		records = append(records, fetches.Records()...)
 	}
@@ -122,26 +120,10 @@ func header(r *kgo.Record, key string) (string, bool) {
 	return "", false
 }
 
-// eventually waits until check returns nil.
-func eventually(t testing.TB, what string, check func() error) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); ; <-tick.C {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s: %v", patience, what, err)
-		}
-	}
-}
-
 // connected waits until Connected returns what the test wants.
 func connected(t testing.TB, c interface{ Connected() bool }, want bool) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("Connected is %v", want), func() error {
+	wait.Eventually(t, fmt.Sprintf("Connected is %v", want), func() error {
 		if c.Connected() != want {
 			return fmt.Errorf("it is %v", !want)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -32,7 +33,7 @@ func TestKcat(t *testing.T) {
 	if err := deliver(t, p, persistence.RoomKey{Kind: "stock", Name: "a:b@c"}, list); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, kcat, "-b", cfg.Brokers[0], "-C", "-t", "out", "-o", "beginning", "-c", strconv.Itoa(len(list)), "-e", "-q", "-J")
 	out, err := cmd.CombinedOutput()

@@ -14,6 +14,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/actors/kafka/kafkatest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestCrashBeforeCommit publishes records whose offsets are not committed. They are read again, and
@@ -123,7 +124,7 @@ func TestRefused(t *testing.T) {
 		return system.Publish(ctx, p)
 	})
 	defer closed(t, c)
-	eventually(t, "the last is published", func() error {
+	wait.Eventually(t, "the last is published", func() error {
 		if got := history(t, system, "a"); fmt.Sprint(got) != `[broadcast {"n":4,"timestamp":1}]` {
 			return fmt.Errorf("there is %q", got)
 		}
@@ -183,7 +184,7 @@ func TestFetchRefused(t *testing.T) {
 	c := consume(t, cfg, system.Publish)
 	defer closed(t, c)
 	asked := func(times int) time.Time {
-		eventually(t, "the broker is asked", func() error {
+		wait.Eventually(t, "the broker is asked", func() error {
 			if n := refused(); n < times {
 				return fmt.Errorf("it was asked %d times, not %d", n, times)
 			}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -223,10 +224,10 @@ func TestBrokerAway(t *testing.T) {
 			if err := <-first; err == nil {
 				t.Error("it was delivered to nobody")
 			}
-			if took := time.Since(began); took > patience {
+			if took := time.Since(began); took > wait.Timeout {
 				t.Errorf("that took %v", took)
 			}
-			eventually(t, "the room can try again", func() error {
+			wait.Eventually(t, "the room can try again", func() error {
 				if err := deliver(t, p, room("a"), messages(1, 4)); errors.Is(err, kafka.ErrUnsettled) {
 					return err
 				}
@@ -251,7 +252,7 @@ func TestClose(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	p.Deliver(room("a"), messages(1, 9), func(err error) { done <- err })
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	if err := p.Close(ctx); err != nil {
 		t.Error(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/parlor-sse/parlor/actors/kafka"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func logTo(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
@@ -64,7 +65,7 @@ func TestSecured(t *testing.T) {
 				if err := deliver(t, p, room("a"), messages(4, 4)); err == nil {
 					t.Errorf("%s: it was delivered", name)
 				}
-				eventually(t, name+" is logged", func() error {
+				wait.Eventually(t, name+" is logged", func() error {
 					if !strings.Contains(log.String(), "no broker answers") {
 						return fmt.Errorf("the log says\n%s", log.String())
 					}

@@ -16,13 +16,14 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/actors/kafka/kafkatest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
 // insist repeats a delivery until it succeeds, as rooms do.
 func insist(t *testing.T, p *kafka.Producer, key persistence.RoomKey, list []persistence.Record) {
 	t.Helper()
-	eventually(t, "messages are delivered", func() error { return deliver(t, p, key, list) })
+	wait.Eventually(t, "messages are delivered", func() error { return deliver(t, p, key, list) })
 }
 
 // TestTopicComesLater delivers to a topic that is created after a delivery has failed.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	bolt "go.etcd.io/bbolt"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // loopback is a Port without control connections.
@@ -200,7 +202,7 @@ func TestVoterThatGoesOwesAnAnswer(t *testing.T) {
 func TestLeaderWhoseDiskHangsLeadsNoMore(t *testing.T) {
 	nodes := three(t)
 	leads := func(but *Node) (leader *Node) {
-		await(t, func() bool {
+		wait.Until(t, "a node leads", func() bool {
 			i := slices.IndexFunc(nodes, func(n *Node) bool { return n != but && n.Leading() })
 			if i >= 0 {
 				leader = nodes[i]
@@ -213,7 +215,7 @@ func TestLeaderWhoseDiskHangsLeadsNoMore(t *testing.T) {
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
 	go func() { _ = first.store.update(func(*bolt.Tx) error { <-release; return nil }) }()
-	await(t, func() bool { return first.Hangs() > 0 })
+	wait.Until(t, "the disk hangs", func() bool { return first.Hangs() > 0 })
 	go func() { _ = first.Propose(Document{Number: 1}) }() // Raft's main loop waits for the disk now
 
 	first.Silence(true)
@@ -226,21 +228,12 @@ func TestLeaderWhoseDiskHangsLeadsNoMore(t *testing.T) {
 	check(t, second.Propose(doc))
 }
 
-func await(t *testing.T, condition func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("it did not come to be within 30 s")
-		}
-	}
-}
-
 // TestVoteIsLostWhenMostHaveAgreed takes the vote from one of three servers while another one is
 // away. The remaining two can't agree on this alone.
 func TestVoteIsLostWhenMostHaveAgreed(t *testing.T) {
 	nodes := three(t)
 	var leader *Node
-	await(t, func() bool {
+	wait.Until(t, "a node leads", func() bool {
 		i := slices.IndexFunc(nodes, (*Node).Leading)
 		if i >= 0 {
 			leader = nodes[i]
@@ -253,7 +246,7 @@ func TestVoteIsLostWhenMostHaveAgreed(t *testing.T) {
 	name, _ := splitID(goes.id)
 	away.Silence(true)
 	go func() { _ = leader.Tend(Step{Action: DemoteServer, Server: Server{Node: name, Store: goes.Store()}}) }()
-	await(t, func() bool { // it is proposed
+	wait.Until(t, "the change is proposed", func() bool {
 		known, err := leader.Servers()
 		return err == nil && slices.ContainsFunc(known, func(s Server) bool { return s.Node == name && !s.Voter })
 	})
@@ -261,7 +254,7 @@ func TestVoteIsLostWhenMostHaveAgreed(t *testing.T) {
 		t.Error("the vote is gone although most have not agreed to that")
 	}
 	away.Silence(false)
-	await(t, func() bool { return !leader.HasVote(name) })
+	wait.Until(t, "the vote is lost", func() bool { return !leader.HasVote(name) })
 }
 
 // three opens three nodes that are voters of the same group.
@@ -277,7 +270,7 @@ func three(t *testing.T) []*Node {
 		servers = append(servers, Server{Node: name, Store: n.Store(), Address: l.Addr().String()})
 	}
 	check(t, nodes[0].Bootstrap(servers))
-	await(t, func() bool {
+	wait.Until(t, "all know three servers", func() bool {
 		return !slices.ContainsFunc(nodes, func(n *Node) bool { known, err := n.Servers(); return err != nil || len(known) < 3 })
 	})
 	return nodes

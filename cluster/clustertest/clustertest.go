@@ -16,13 +16,8 @@ import (
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cluster/certs"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
-
-// Patience is the timeout of Eventually. It is long, so that tests do not fail on a busy machine.
-const Patience = 60 * time.Second
-
-// pollInterval is how often Eventually checks its condition.
-const pollInterval = 10 * time.Millisecond
 
 // Net is a set of nodes that know each other's addresses. Only the test's goroutine may use it.
 type Net struct {
@@ -176,13 +171,12 @@ func (n *Net) Close() { n.Kill(n.Running()...) }
 // Eventually waits until ok returns true. After the timeout it ends the test.
 func (n *Net) Eventually(what string, ok func() bool) {
 	n.t.Helper()
-	deadline := time.Now().Add(Patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			n.t.Fatalf("%s: not within %v; %s", what, Patience, n)
+	wait.Eventually(n.t, what, func() error {
+		if !ok() {
+			return errors.New(n.String())
 		}
-		time.Sleep(pollInterval)
-	}
+		return nil
+	})
 }
 
 // Ring waits until all running nodes know only one ring, with exactly these members in the format

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -12,14 +13,14 @@ import (
 func (n *node) conflict() *gossip.ConflictError {
 	n.t.Helper()
 	var err error
-	eventually(n.t, func() bool {
+	wait.Until(n.t, "a conflict is reported", func() bool {
 		select {
 		case err = <-n.Conflict():
 			return true
 		default:
 			return false
 		}
-	}, func() string { return "no conflict was reported" })
+	})
 	var c *gossip.ConflictError
 	if !errors.As(err, &c) {
 		n.t.Fatalf("got %v", err)
@@ -54,7 +55,7 @@ func TestTheLaterOfTwoNamesakesGivesWay(t *testing.T) {
 	c.unaware()
 
 	// Its leave must not be taken for that of its namesake.
-	if err := later.Leave(waitTimeout); err != nil {
+	if err := later.Leave(wait.Timeout); err != nil {
 		t.Fatal(err)
 	}
 	later.Close()
@@ -63,7 +64,7 @@ func TestTheLaterOfTwoNamesakesGivesWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range []*node{a, b} {
-		eventually(t, func() bool { p, _ := n.peer("c"); return p.Meta == m }, func() string { return "c is not heard" })
+		wait.Until(t, "the metadata of c arrives", func() bool { p, _ := n.peer("c"); return p.Meta == m })
 		if n.count("deaths_total", "") != 0 || n.count("leaves_total", "") != 0 {
 			t.Error("c was taken for gone")
 		}
@@ -122,8 +123,7 @@ func TestNamesakesInTwoHalves(t *testing.T) {
 	later.Close()
 	for _, n := range []*node{a, b, between, first} {
 		n.sees("a", "b", "c", "x")
-		eventually(t, func() bool { p, _ := n.peer("x"); return p.Address() == first.Address() },
-			func() string { return "x is not the first one everywhere" })
+		wait.Until(t, "x is the first one everywhere", func() bool { p, _ := n.peer("x"); return p.Address() == first.Address() })
 	}
 	first.unaware()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -118,9 +119,8 @@ func TestWithoutUDP(t *testing.T) {
 	var net network
 	a, b, c := trio(t, net.join)
 	net.block(func(from, to string, packet bool) bool { return packet && from == c.Address() })
-	eventually(t, func() bool {
+	wait.Until(t, "a warning", func() bool {
 		return a.log.lines("over TCP, but not over UDP")+b.log.lines("over TCP, but not over UDP") > 0
-	},
-		func() string { return "no warning" })
+	})
 	a.sees("a", "b", "c")
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -18,7 +19,7 @@ func TestThreeMeetAndOneLeaves(t *testing.T) {
 	if self, ok := a.peer("a"); !ok || self.Address() != a.Address() {
 		t.Errorf("a sees itself as %+v", self)
 	}
-	if err := c.Leave(waitTimeout); err != nil {
+	if err := c.Leave(wait.Timeout); err != nil {
 		t.Fatal(err)
 	}
 	for _, n := range []*node{a, b} {
@@ -32,7 +33,7 @@ func TestThreeMeetAndOneLeaves(t *testing.T) {
 			t.Error("a leave was counted as a death")
 		}
 	}
-	if err := c.Leave(waitTimeout); err != nil {
+	if err := c.Leave(wait.Timeout); err != nil {
 		t.Errorf("second leave: %v", err)
 	}
 }
@@ -72,8 +73,7 @@ func TestARestartBeforeAnybodyNoticed(t *testing.T) {
 	cfg.Bind, cfg.Meta.Started, cfg.Meta.Life = address, 2, 7
 	open(t, cfg)
 	for _, n := range []*node{a, b} {
-		eventually(t, func() bool { p, ok := n.peer("c"); return ok && p.Meta.Started == 2 && p.Meta.Life == 7 },
-			func() string { return "the old incarnation is still there" })
+		wait.Until(t, "the new incarnation is known", func() bool { p, ok := n.peer("c"); return ok && p.Meta.Started == 2 && p.Meta.Life == 7 })
 	}
 	after, _ := a.peer("c")
 	if !after.Since.After(before.Since) {
@@ -85,7 +85,7 @@ func TestARestartBeforeAnybodyNoticed(t *testing.T) {
 func TestARestartAfterALeave(t *testing.T) {
 	a, b, c := trio(t, nil)
 	address := c.Address()
-	if err := c.Leave(waitTimeout); err != nil {
+	if err := c.Leave(wait.Timeout); err != nil {
 		t.Fatal(err)
 	}
 	a.sees("a", "b")
@@ -105,7 +105,7 @@ func TestARestartAfterALeave(t *testing.T) {
 
 func TestLeaveAlone(t *testing.T) {
 	a := open(t, config("a"))
-	if err := a.Leave(waitTimeout); err != nil {
+	if err := a.Leave(wait.Timeout); err != nil {
 		t.Error(err)
 	}
 	if err := a.SetMeta(gossip.Meta{Started: 1, Leaving: true}); err != nil {
@@ -149,8 +149,7 @@ func TestAnAddressChanges(t *testing.T) {
 	cfg.Meta.Started = 2
 	again := open(t, cfg)
 	for _, n := range []*node{a, b, again} {
-		eventually(t, func() bool { p, ok := n.peer("c"); return ok && p.Address() == again.Address() },
-			func() string { return "c is not at its new address" })
+		wait.Until(t, "c is at its new address", func() bool { p, ok := n.peer("c"); return ok && p.Address() == again.Address() })
 	}
 	select {
 	case err := <-again.Conflict():
@@ -171,7 +170,7 @@ func TestMetadataSpreads(t *testing.T) {
 		t.Errorf("c says %+v of itself", p.Meta)
 	}
 	for _, n := range []*node{a, b} {
-		eventually(t, func() bool { p, _ := n.peer("c"); return p.Meta == m }, func() string { return "the old metadata is still there" })
+		wait.Until(t, "the new metadata arrives", func() bool { p, _ := n.peer("c"); return p.Meta == m })
 	}
 	if p, _ := a.peer("c"); !p.Since.Equal(first.Since) {
 		t.Error("new metadata was taken for a new incarnation")
@@ -190,7 +189,7 @@ func TestChangedTellsOfEveryChange(t *testing.T) {
 	b := open(t, config("b", a.Address()))
 	change := func(what string, done func() bool) {
 		t.Helper()
-		timeout := time.After(waitTimeout)
+		timeout := time.After(wait.Timeout)
 		for !done() {
 			select {
 			case <-a.Changed():

@@ -2,7 +2,7 @@ package gossip_test
 
 import (
 	"bytes"
-	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -10,14 +10,12 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/leaks"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }
-
-// waitTimeout limits each wait of a test. It is long because of busy machines.
-const waitTimeout = 30 * time.Second
 
 // node is a Gossip with its log and metrics.
 type node struct {
@@ -80,7 +78,12 @@ func trio(t *testing.T, change func(*gossip.Config)) (a, b, c *node) {
 func (n *node) sees(names ...string) {
 	n.t.Helper()
 	want := strings.Join(names, " ")
-	eventually(n.t, func() bool { return n.names() == want }, func() string { return "sees " + n.names() + ", not " + want })
+	wait.Eventually(n.t, "the peers are "+want, func() error {
+		if got := n.names(); got != want {
+			return fmt.Errorf("they are %s", got)
+		}
+		return nil
+	})
 }
 
 func (n *node) names() string {
@@ -114,7 +117,7 @@ func (n *node) gone(name string) (gossip.Departed, bool) {
 // counts waits until the metric with this label has at least the value min.
 func (n *node) counts(metric, label string, min float64) {
 	n.t.Helper()
-	eventually(n.t, func() bool { return n.count(metric, label) >= min }, func() string { return metric + " " + label + " stays low" })
+	wait.Until(n.t, metric+" "+label+" rises", func() bool { return n.count(metric, label) >= min })
 }
 
 func (n *node) count(metric, label string) float64 {
@@ -133,22 +136,6 @@ func (n *node) count(metric, label string) float64 {
 		}
 	}
 	return 0
-}
-
-// eventually waits until the condition is true.
-func eventually(t *testing.T, condition func() bool, otherwise func() string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
-	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-ctx.Done():
-			t.Fatal(otherwise())
-		case <-tick.C:
-		}
-	}
 }
 
 // logBook records the log.

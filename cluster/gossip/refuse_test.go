@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -94,7 +95,7 @@ func TestAdmitKeepsOut(t *testing.T) {
 	if err := fresh.SetMeta(gossip.Meta{Started: 1, Cluster: "one"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool { p, _ := a.peer("n"); return p.Meta.Cluster == "one" }, func() string { return "n did not join the cluster" })
+	wait.Until(t, "n joins the cluster", func() bool { p, _ := a.peer("n"); return p.Meta.Cluster == "one" })
 }
 
 // rawDelegate lets a plain memberlist send any metadata.

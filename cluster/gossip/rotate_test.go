@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -26,7 +27,7 @@ func TestKeysRotate(t *testing.T) {
 		}
 		name := map[*node]string{a: "a", b: "b", c: "c"}[n]
 		for _, other := range all {
-			eventually(t, func() bool { p, _ := other.peer(name); return p.Meta == m }, func() string { return "the news of " + name + " did not spread" })
+			wait.Until(t, "the news of "+name+" spreads", func() bool { p, _ := other.peer(name); return p.Meta == m })
 		}
 	}
 	for _, n := range all {

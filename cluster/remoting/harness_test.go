@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/parlor-sse/parlor/cluster/certs"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/remoting"
 )
 
@@ -19,16 +20,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // timeout limits each wait of a test.
 const timeout = 30 * time.Second
-
-// eventually waits until the condition is true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(timeout); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited in vain: %s", what)
-		}
-	}
-}
 
 // receive returns the next value. After the timeout it ends the test.
 func receive[T any](t testing.TB, what string, from <-chan T) T {
@@ -148,7 +139,7 @@ func (n *node) send(to, service, text string) bool {
 // reaches waits until the other node has returned a text. It opens new streams if necessary.
 func (n *node) reaches(to, text string) {
 	n.t.Helper()
-	eventually(n.t, n.name+" reaches "+to, func() bool {
+	wait.Until(n.t, n.name+" reaches "+to, func() bool {
 		if !n.send(to, "echo", text) {
 			return false
 		}
@@ -183,7 +174,7 @@ func (n *node) counted(name, label string) int {
 
 func (n *node) wantCount(name, label string, want int) {
 	n.t.Helper()
-	eventually(n.t, name+" "+label, func() bool { return n.counted(name, label) >= want })
+	wait.Until(n.t, name+" "+label, func() bool { return n.counted(name, label) >= want })
 }
 
 // authority signs certificates.

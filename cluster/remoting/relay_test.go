@@ -1,6 +1,10 @@
 package remoting_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+)
 
 // TestRelay connects two nodes through a third one.
 func TestRelay(t *testing.T) {
@@ -45,7 +49,7 @@ func TestRelay(t *testing.T) {
 			}
 
 			a.remote.Relay(nil)
-			eventually(t, "straight again", func() bool {
+			wait.Until(t, "straight again", func() bool {
 				before := b.counted("messages_relayed_total", "")
 				a.reaches("c", "straight again")
 				return b.counted("messages_relayed_total", "") == before

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/remoting"
 )
 
@@ -26,7 +27,7 @@ func TestMessagesGoBothWaysInOrder(t *testing.T) {
 				t.Fatalf("echo %d is number %d, %q", i, m.Number, m.Payload)
 			}
 		}
-		eventually(t, "both nodes have empty queues", func() bool {
+		wait.Until(t, "both nodes have empty queues", func() bool {
 			return a.counted("queue_messages", "")+a.counted("queue_bytes", "")+b.counted("queue_messages", "")+b.counted("queue_bytes", "") == 0
 		})
 		if sent, got := a.counted("messages_sent_total", ""), b.counted("messages_received_total", ""); sent != messages || got != messages {
@@ -89,7 +90,7 @@ func TestQueuesAreBounded(t *testing.T) {
 				t.Errorf("the message that was too much is not counted")
 			}
 			receive(t, "the end of the stream", a.ended)
-			eventually(t, "an empty queue", func() bool { return a.counted("queue_bytes", "") == 0 })
+			wait.Until(t, "an empty queue", func() bool { return a.counted("queue_bytes", "") == 0 })
 			a.reaches("b", "another stream")
 		})
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/parlor-sse/parlor/cluster/watch"
 )
 
-// patient has a long window, for busy machines.
-var patient = watch.Prober{Window: 10 * time.Second}
+// prober has a long window, for busy machines.
+var prober = watch.Prober{Window: 10 * time.Second}
 
 func TestAClosedPortIsProof(t *testing.T) {
 	for _, network := range []string{"127.0.0.1:0", "[::1]:0"} {
@@ -21,7 +21,7 @@ func TestAClosedPortIsProof(t *testing.T) {
 		}
 		address := ln.Addr().String()
 		ln.Close()
-		if !patient.Confirm(t.Context(), address) {
+		if !prober.Confirm(t.Context(), address) {
 			t.Errorf("nobody listens at %s and it was not proven", address)
 		}
 	}
@@ -29,7 +29,7 @@ func TestAClosedPortIsProof(t *testing.T) {
 
 func TestAnOpenPortIsNoProof(t *testing.T) {
 	ln := listen(t)
-	if patient.Confirm(t.Context(), ln.Addr().String()) {
+	if prober.Confirm(t.Context(), ln.Addr().String()) {
 		t.Error("a listener that accepts nothing was proven dead")
 	}
 }

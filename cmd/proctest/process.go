@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
@@ -64,10 +65,10 @@ func Start(t *testing.T, cmd *exec.Cmd) *Process {
 	return Adopt(t, p)
 }
 
-// StartReady starts a process, and returns the line that it writes to ReadyFD within Patience.
+// StartReady starts a process, and returns the line that it writes to ReadyFD within wait.Timeout.
 func StartReady(t *testing.T, cmd *exec.Cmd) (p *Process, line string) {
 	t.Helper()
-	started, line, err := nodes.StartReady(Patient(t), cmd)
+	started, line, err := nodes.StartReady(wait.Context(t), cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,15 +126,15 @@ func (p *Process) Says(pattern string) string {
 
 func (p *Process) eventually(what string, check func() error) {
 	p.t.Helper()
-	if err := p.Process.Eventually(Patient(p.t), what, check); err != nil {
+	if err := p.Process.Eventually(wait.Context(p.t), what, check); err != nil {
 		p.t.Fatal(err)
 	}
 }
 
-// Wait waits for the end of the process, at most for Patience, and returns its state.
+// Wait waits for the end of the process, at most for wait.Timeout, and returns its state.
 func (p *Process) Wait() *os.ProcessState {
 	p.t.Helper()
-	if _, err := p.Process.Wait(Patient(p.t)); err != nil {
+	if _, err := p.Process.Wait(wait.Context(p.t)); err != nil {
 		p.t.Fatal(err)
 	}
 	return p.Cmd.ProcessState
@@ -158,7 +159,7 @@ func (p *Process) Kill() {
 // End sends a signal, waits for the end of the process, and checks that the exit code is 0.
 func (p *Process) End(s os.Signal) {
 	p.t.Helper()
-	if err := p.Process.End(Patient(p.t), s); err != nil {
+	if err := p.Process.End(wait.Context(p.t), s); err != nil {
 		p.t.Fatal(err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // running is a program in this process. It is stopped at the end of the test.
@@ -45,7 +45,7 @@ func start(t *testing.T, p Program, args ...string) *running {
 	case r.node = <-started:
 	case <-r.ended:
 		t.Fatalf("ended before it began: %+v", r.result)
-	case <-time.After(proctest.Patience):
+	case <-time.After(wait.Timeout):
 		t.Fatal("not started")
 	}
 	return r
@@ -56,7 +56,7 @@ func (r *running) wait() result {
 	r.t.Helper()
 	select {
 	case <-r.ended:
-	case <-time.After(proctest.Patience):
+	case <-time.After(wait.Timeout):
 		r.t.Fatal("not ended")
 	}
 	return r.result
@@ -77,7 +77,7 @@ func (r *running) do(method, addr, route, body string) (int, string) {
 		r.t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: proctest.Patience}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Timeout}
 	resp, err := client.Do(req)
 	if err != nil {
 		r.t.Fatal(err)

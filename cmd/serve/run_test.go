@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
@@ -161,7 +162,7 @@ func TestRunInCluster(t *testing.T) {
 		}
 	case <-r.ended:
 		t.Fatalf("ended: %+v", r.result)
-	case <-time.After(proctest.Patience):
+	case <-time.After(wait.Timeout):
 		t.Fatal("no ring")
 	}
 	got := r.stop()

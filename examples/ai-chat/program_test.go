@@ -10,6 +10,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/durable"
 	"github.com/parlor-sse/parlor/cluster"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/chromium"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -54,7 +55,7 @@ const end = "<end>" // stands for the end of a closed stream
 // waitForText waits until the first answer has this part, and returns the answer.
 func waitForText(t *testing.T, n *nodetest.Node, part string) (text string) {
 	t.Helper()
-	proctest.Eventually(t, "the answer has "+part, func() error {
+	wait.Eventually(t, "the answer has "+part, func() error {
 		a, err := n.Ask(http.MethodGet, "/v1/stream/ai-chat/empty/1", "", "")
 		if text = string(a.Body); a.Header.Get("Stream-Closed") != "" {
 			text += end

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/chromium"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -31,7 +31,7 @@ func say(tab *chromium.Tab, text string) {
 // waitForMessages waits until the page shows exactly these messages, in this order.
 func waitForMessages(t *testing.T, tab *chromium.Tab, messages ...string) {
 	t.Helper()
-	proctest.Eventually(t, fmt.Sprintf("the page shows %q", messages), func() error {
+	wait.Eventually(t, fmt.Sprintf("the page shows %q", messages), func() error {
 		var lines []string
 		tab.Run(&lines, `return [...document.querySelectorAll("#messages [data-n]")].map(
 			(item) => item.querySelector("b").textContent + ": " + item.querySelector("p").textContent);`)

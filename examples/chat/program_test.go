@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -65,7 +66,7 @@ func waitForChanges(t *testing.T, s *nodetest.Stream, count int, last ...string)
 // waitForPeople waits until exactly these people are in the room.
 func waitForPeople(t *testing.T, n *nodetest.Node, guests int, names ...string) {
 	t.Helper()
-	proctest.Eventually(t, fmt.Sprintf("%q are in the room", names), func() error {
+	wait.Eventually(t, fmt.Sprintf("%q are in the room", names), func() error {
 		var p Presence
 		n.Get("/rooms/lobby/fetch/people"+ofChat, &p)
 		if !slices.Equal(p.People, names) || p.Count != len(names) || p.Guests != guests {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/chromium"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -122,7 +122,7 @@ func (f follower) leads() bool {
 func leader(t *testing.T, tabs []follower) (follower, []follower) {
 	t.Helper()
 	at := -1
-	proctest.Eventually(t, "one of the tabs leads", func() error {
+	wait.Eventually(t, "one of the tabs leads", func() error {
 		if at = slices.IndexFunc(tabs, follower.leads); at < 0 {
 			return fmt.Errorf("none of %d", len(tabs))
 		}
@@ -141,7 +141,7 @@ func publish(n *nodetest.Node, room string, first, last int) {
 // untilStreams waits until a room has this number of streams.
 func untilStreams(t *testing.T, n *nodetest.Node, room string, count int) {
 	t.Helper()
-	proctest.Eventually(t, fmt.Sprintf("%d streams are open to %s", count, room), func() error {
+	wait.Eventually(t, fmt.Sprintf("%d streams are open to %s", count, room), func() error {
 		var info struct{ ConnectionCount int }
 		if n.Get("/rooms/"+room, &info); info.ConnectionCount != count {
 			return fmt.Errorf("%d are", info.ConnectionCount)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -108,7 +109,7 @@ func threeNodes(t *testing.T, program string) {
 // awake waits until the room is awake at its owner. It does not wake the room itself.
 func awake(t *testing.T, n *nodetest.Node) {
 	t.Helper()
-	proctest.Eventually(t, "the room is awake", func() error {
+	wait.Eventually(t, "the room is awake", func() error {
 		var page struct{ Rooms []actors.RoomInfo }
 		if n.Get("/rooms", &page); len(page.Rooms) == 0 {
 			return errors.New("it sleeps")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -83,7 +83,7 @@ type storm struct {
 // reaches waits until this number of increments is answered.
 func (s *storm) reaches(goal int64) {
 	s.t.Helper()
-	proctest.Eventually(s.t, fmt.Sprintf("%d increments are answered", goal), func() error {
+	wait.Eventually(s.t, fmt.Sprintf("%d increments are answered", goal), func() error {
 		if n := s.answered.Load(); n < goal {
 			return fmt.Errorf("%d are", n)
 		}
@@ -117,7 +117,7 @@ func (s *storm) call(caller int) {
 func (s *storm) increment(key string) (value int64, ok bool) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(proctest.Patience); time.Now().Before(deadline); <-tick.C {
+	for deadline := time.Now().Add(wait.Timeout); time.Now().Before(deadline); <-tick.C {
 		node := s.nodes[rand.IntN(len(s.nodes))]
 		a, err := node.Ask(http.MethodPost, visits+"/increment"+ofCounter, key, "")
 		var count Count
@@ -131,6 +131,6 @@ func (s *storm) increment(key string) (value int64, ok bool) {
 			return 0, false
 		}
 	}
-	s.t.Errorf("%s is not answered within %v", key, proctest.Patience)
+	s.t.Errorf("%s is not answered within %v", key, wait.Timeout)
 	return 0, false
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -64,7 +65,7 @@ func metricsOf(t *testing.T, with setup) string {
 	}
 	get(t, "http://"+listen+"/health")
 	var shown string
-	proctest.Until(t, "the request is counted", func() bool {
+	wait.Until(t, "the request is counted", func() bool {
 		shown = get(t, "http://"+admin+"/metrics")
 		return strings.Contains(shown, "\nparlor_http_requests_total{")
 	})
@@ -74,7 +75,7 @@ func metricsOf(t *testing.T, with setup) string {
 // get returns the body of an answer with the status 200.
 func get(t *testing.T, url string) string {
 	t.Helper()
-	client := http.Client{Timeout: proctest.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: wait.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Get(url)
 	if err != nil {
 		t.Fatal(err)

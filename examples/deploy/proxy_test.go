@@ -13,6 +13,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -49,7 +50,7 @@ func testProxy(t *testing.T, with setup, start proxy) {
 // lines opens a stream and returns a function that reads its next line.
 func lines(t *testing.T, at *nodetest.Node, path string) (next func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), proctest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	t.Cleanup(cancel)
 	resp, leave := openStream(t, ctx, at.URL(path))
 	t.Cleanup(leave)
@@ -75,7 +76,7 @@ func until(next func() string, prefix string) {
 // publish publishes through the proxy, and repeats this with the same key until there is an answer.
 func publish(t *testing.T, at *nodetest.Node, room string, n int) {
 	t.Helper()
-	proctest.Eventually(t, "a publish is accepted", func() error {
+	wait.Eventually(t, "a publish is accepted", func() error {
 		a, err := at.Ask(http.MethodPost, "/broadcast?room="+room, fmt.Sprintf("%s-%d", room, n), fmt.Sprintf(`{"n":%d}`, n))
 		if err == nil && a.Status != http.StatusOK {
 			err = fmt.Errorf("answered %v", a)
@@ -127,7 +128,7 @@ func hideTokens(t *testing.T, at *nodetest.Node, service *proctest.Process, star
 				t.Fatal(err)
 			}
 		}
-		proctest.Eventually(t, "the proxy has written of the requests", func() error {
+		wait.Eventually(t, "the proxy has written of the requests", func() error {
 			if said := p.service.Said(); !strings.Contains(said, "GET /connect") || !strings.Contains(said, "GET /rooms") {
 				return fmt.Errorf("it wrote %s", said)
 			}
@@ -183,7 +184,7 @@ type reader struct {
 func (r *reader) wait(count int) {
 	r.t.Helper()
 	var all []sse.Event
-	proctest.Eventually(r.t, fmt.Sprintf("%d messages have come", count), func() error {
+	wait.Eventually(r.t, fmt.Sprintf("%d messages have come", count), func() error {
 		ended := !r.stream.Open()
 		all = slices.Concat(r.earlier, r.stream.Events("broadcast"))
 		if len(all) >= count {
@@ -250,7 +251,7 @@ func unlikeNodes(t *testing.T, start proxy) {
 		defer close(ended)
 		_, _ = resp.Body.Read(make([]byte, 1)) // either way of ending will do
 	}()
-	proctest.Eventually(t, "the proxy ends a silent stream", func() error {
+	wait.Eventually(t, "the proxy ends a silent stream", func() error {
 		select {
 		case <-ended:
 			return nil
@@ -280,7 +281,7 @@ func noticeLeaving(t *testing.T, start proxy) {
 	start(t, listen, [3]string{addr, addr, addr})
 
 	// An attempt for which the machine took longer than the proxy waits says nothing.
-	proctest.Eventually(t, "the node hears that a client has left", func() error {
+	wait.Eventually(t, "the node hears that a client has left", func() error {
 		leaveOlder := openSilent(t, "http://"+listen+"/connect?client=older")
 		openSilent(t, "http://"+listen+"/connect?client=newer")()
 		first := <-ended

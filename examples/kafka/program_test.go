@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -44,7 +45,7 @@ var eventBytes = regexp.MustCompile(`^id: \d+-\d+\ndata: {"payload":{"date":\d{1
 // events checks the exact bytes of /events.
 func events(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--interval", "50ms")
-	ctx, cancel := context.WithTimeout(t.Context(), proctest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL(plainStream), nil)
 	if err != nil {
@@ -156,7 +157,7 @@ func threeNodes(t *testing.T, program string) {
 // wantStatus waits until /kafka/status returns exactly this text.
 func wantStatus(t *testing.T, n *nodetest.Node, want string) {
 	t.Helper()
-	proctest.Eventually(t, "status "+want, func() error {
+	wait.Eventually(t, "status "+want, func() error {
 		a, err := n.Ask(http.MethodGet, "/kafka/status", "", "")
 		if err != nil || a.Status != http.StatusOK || strings.TrimSpace(string(a.Body)) != want {
 			return fmt.Errorf("%v, %w", a, err)
@@ -206,7 +207,7 @@ func summaries(t *testing.T, program string) {
 	}
 	next := func() (s summary) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), proctest.Patience)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		records := client.PollRecords(ctx, 1).Records()
 		if len(records) != 1 {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -33,7 +34,7 @@ func (p *process) connect(query string) *stream {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(proctest.Patience))
+	_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
 	s := &stream{t: p.t, r: bufio.NewReader(conn), c: conn}
 	if _, err := io.WriteString(conn, "GET /sse?"+query+" HTTP/1.1\r\nHost: x\r\nAccept: text/event-stream\r\n\r\n"); err != nil {
 		p.t.Fatal(err)
@@ -70,7 +71,7 @@ func (p *process) request(method, path, contentType, body string) (*http.Respons
 	if contentType != "" {
 		req.Header.Set("Content-Type", contentType)
 	}
-	client := http.Client{Timeout: proctest.Patience}
+	client := http.Client{Timeout: wait.Timeout}
 	resp, err := client.Do(req)
 	if err != nil {
 		p.t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors/sse"
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -32,7 +32,7 @@ type receivedNumber struct {
 // listen opens a stream and reads its first event.
 func listen(t *testing.T, n *nodetest.Node, id string) *listener {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), proctest.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL("/sse/"+url.PathEscape(id)), nil)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -23,7 +24,7 @@ func logs(t *testing.T, program string) {
 	}
 	defer resp.Body.Close()
 	for _, want := range []string{`msg="client connected" component=numbers stream=test1`, `msg=number component=rooms room=test1`} {
-		proctest.Eventually(t, "the log has "+want, func() error {
+		wait.Eventually(t, "the log has "+want, func() error {
 			if said := p.Said(); !strings.Contains(said, want) {
 				return fmt.Errorf("it is\n%s", said)
 			}

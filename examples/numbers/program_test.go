@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -45,7 +46,7 @@ func roomPath(id string) string {
 // untilListeners waits until a stream has this number of clients.
 func untilListeners(t *testing.T, n *nodetest.Node, id string, count int) {
 	t.Helper()
-	proctest.Eventually(t, fmt.Sprintf("%d listen to %q", count, id), func() error {
+	wait.Eventually(t, fmt.Sprintf("%d listen to %q", count, id), func() error {
 		a, err := n.Ask(http.MethodGet, roomPath(id), "", "")
 		if err != nil || a.Status != http.StatusOK {
 			return fmt.Errorf("%v, %w", a, err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -27,7 +27,7 @@ func requestTo(t *testing.T, n *nodetest.Node, method, path, token, body string)
 	if body != "" {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: proctest.Patience}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Timeout}
 	resp, err := client.Do(req)
 	if err != nil {
 		return nodetest.Answer{}, err
@@ -71,7 +71,7 @@ func create(t *testing.T, n *nodetest.Node, title string) {
 func untilStats(t *testing.T, n *nodetest.Node, want string) {
 	t.Helper()
 	admin := sign(t, testSecret, adminPayload)
-	proctest.Eventually(t, "statistics at "+n.Name+" are "+want, func() error {
+	wait.Eventually(t, "statistics at "+n.Name+" are "+want, func() error {
 		a, err := requestTo(t, n, http.MethodGet, "/api/admin/stats", admin, "")
 		if err != nil || a.Status != http.StatusOK || string(a.Body) != want {
 			return fmt.Errorf("%v, %w", a, err)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -36,7 +37,7 @@ func TestProgram(t *testing.T) {
 func exactBytes(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", "1s")
 	for _, place := range []string{"token", "Authorization", "x-auth-token"} {
-		ctx, cancel := context.WithTimeout(t.Context(), proctest.Patience)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 		defer cancel()
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL("/api/sse/stream"), nil)
 		if err != nil {
@@ -98,7 +99,7 @@ func events(t *testing.T, program string) {
 		ann: newEvent, bob: newEvent, eve: `notification {"text":"You have a new message","priority":"high"}`,
 	} {
 		want := want + "\n" + `announcement {"message":"Maintenance"}` + "\n"
-		proctest.Eventually(t, "a stream gets "+want, func() error {
+		wait.Eventually(t, "a stream gets "+want, func() error {
 			var got strings.Builder
 			for _, e := range s.Events()[1:] {
 				if e.ID != "" {
@@ -133,7 +134,7 @@ func oneStream(t *testing.T, program string) {
 	subscribe(t, n, "ann", "events")
 	second := connect(t, n, "ann")
 	first.Wait(1, "replaced")
-	proctest.Eventually(t, "the older stream ends", func() error {
+	wait.Eventually(t, "the older stream ends", func() error {
 		if first.Open() {
 			return fmt.Errorf("it is open")
 		}

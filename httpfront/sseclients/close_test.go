@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestClose checks that clients get all earlier events before their streams end, and that no
@@ -84,9 +86,9 @@ func TestCloseAmongEverything(t *testing.T) {
 			}
 			return f.check("a")
 		})
-		eventually(t, "streams have come and gone", func() bool { return f.Stats().Ended["kicked"] > 5 })
+		wait.Until(t, "streams have come and gone", func() bool { return f.Stats().Ended["kicked"] > 5 })
 		f.Close()
 		users.Wait()
-		eventually(t, "no stream is left", func() bool { return f.Stats().Streams == 0 })
+		wait.Until(t, "no stream is left", func() bool { return f.Stats().Streams == 0 })
 	})
 }

@@ -215,18 +215,6 @@ func (f *front) broadcast(n int, data any) {
 	}
 }
 
-// eventually waits until the condition is true.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(timeout); !cond(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", timeout, what)
-		}
-	}
-}
-
 // detachedOnly skips a test that is only for streams without goroutines.
 func detachedOnly(t testing.TB) {
 	t.Helper()

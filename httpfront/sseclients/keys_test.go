@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestNewestGetsTheEvents opens several streams with the same key, and ends them in both orders.
@@ -15,19 +17,19 @@ func TestNewestGetsTheEvents(t *testing.T) {
 			f.broadcast(1, 1)
 			newer.expectEvent(1, "1")
 			_ = older.conn.Close()
-			eventually(t, "the old one has ended", func() bool { return f.Stats().Streams == 1 })
+			wait.Until(t, "the old one has ended", func() bool { return f.Stats().Streams == 1 })
 			sent(t, f.SendEvent("a", "e", 2))
 			newer.expectEvent(2, "2")
 			f.RemoveClient("a")
 			newer.expectEnd()
-			eventually(t, "the new one has ended", func() bool { return f.Stats().Streams == 0 })
+			wait.Until(t, "the new one has ended", func() bool { return f.Stats().Streams == 0 })
 		})
 		t.Run("new ends first", func(t *testing.T) {
 			older, newer := f.connect("clientId=b"), f.connect("clientId=b")
 			sent(t, f.SendEvent("b", "e", 1))
 			newer.expectEvent(1, "1")
 			_ = newer.conn.Close()
-			eventually(t, "the new one has ended", func() bool { return f.Stats().Streams == 1 })
+			wait.Until(t, "the new one has ended", func() bool { return f.Stats().Streams == 1 })
 			sent(t, f.SendEvent("b", "e", 2))
 			older.expectEvent(1, "2")
 			f.RemoveClient("b")
@@ -35,13 +37,13 @@ func TestNewestGetsTheEvents(t *testing.T) {
 		})
 		t.Run("middle ends first", func(t *testing.T) {
 			first, middle, last := f.connect("clientId=c"), f.connect("clientId=c"), f.connect("clientId=c")
-			eventually(t, "all three are open", func() bool { return f.Stats().Streams == 3 })
+			wait.Until(t, "all three are open", func() bool { return f.Stats().Streams == 3 })
 			_ = middle.conn.Close()
-			eventually(t, "one has ended", func() bool { return f.Stats().Streams == 2 })
+			wait.Until(t, "one has ended", func() bool { return f.Stats().Streams == 2 })
 			f.broadcast(1, 1)
 			last.expectEvent(1, "1")
 			_ = last.conn.Close()
-			eventually(t, "two have ended", func() bool { return f.Stats().Streams == 1 })
+			wait.Until(t, "two have ended", func() bool { return f.Stats().Streams == 1 })
 			f.broadcast(1, 2)
 			first.expectEvent(1, "2")
 			f.RemoveClient("c")
@@ -68,7 +70,7 @@ func TestRemoveEndsAllOfAKey(t *testing.T) {
 		f.broadcast(2, 1)
 		again.expectEvent(1, "1")
 		other.expectEvent(1, "1")
-		eventually(t, "two are counted", func() bool { return f.Stats().Ended["kicked"] == 2 })
+		wait.Until(t, "two are counted", func() bool { return f.Stats().Ended["kicked"] == 2 })
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // answer is an answer that is not a stream.
@@ -113,7 +115,7 @@ func TestFull(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		_ = first.conn.Close()
-		eventually(t, "there is a place again", func() bool { return f.Stats().Streams == 1 })
+		wait.Until(t, "there is a place again", func() bool { return f.Stats().Streams == 1 })
 		f.connect("clientId=b")
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // kilobyte is padding for large events.
@@ -27,7 +29,7 @@ func TestSlowClientIsCut(t *testing.T) {
 				p.expectEvent(id, strconv.Quote(kilobyte))
 			}
 		}
-		eventually(t, "the slow one is cut", func() bool {
+		wait.Until(t, "the slow one is cut", func() bool {
 			deliver()
 			meanwhile++
 			ended := f.Stats().Ended
@@ -65,7 +67,7 @@ func TestSenderTooFast(t *testing.T) {
 				for id := range accepted {
 					p.expectEvent(id+1, strconv.Quote(kilobyte))
 				}
-				eventually(t, "there is room again", func() bool { return send(f, 1) == nil })
+				wait.Until(t, "there is room again", func() bool { return send(f, 1) == nil })
 				p.expectEvent(accepted+1, "1")
 				if s := f.Stats(); s.Overloaded == 0 || s.Events != uint64(accepted)+1 {
 					t.Errorf("%+v after %d events", s, accepted+1)

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 func TestStreamToTheByte(t *testing.T) {
@@ -81,7 +83,7 @@ func TestClientLeaves(t *testing.T) {
 			func(p *peer) { _ = p.conn.SetLinger(0); _ = p.conn.Close() },
 		} {
 			leave(f.connect("clientId=a"))
-			eventually(t, "the client is gone", func() bool { return f.Stats().Streams == 0 })
+			wait.Until(t, "the client is gone", func() bool { return f.Stats().Streams == 0 })
 			if err := f.SendEvent("a", "e", 1); err != ErrUnknownClient {
 				t.Errorf("send after the end: %v", err)
 			}
@@ -97,7 +99,7 @@ func TestClientSpeaks(t *testing.T) {
 	fronts(t, nil, func(t *testing.T, f *front) {
 		p := f.connect("clientId=a")
 		p.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-		eventually(t, "the stream ends", func() bool { return f.Stats().Ended["spoke"] == 1 })
+		wait.Until(t, "the stream ends", func() bool { return f.Stats().Ended["spoke"] == 1 })
 	})
 }
 
@@ -117,7 +119,7 @@ func TestPipelined(t *testing.T) {
 				}
 			}
 		}
-		eventually(t, "no place is lost", func() bool { return f.Stats().Streams == 0 })
+		wait.Until(t, "no place is lost", func() bool { return f.Stats().Streams == 0 })
 	})
 }
 
@@ -131,7 +133,7 @@ func TestIdleStreamHasNoGoroutine(t *testing.T) {
 			f.connect("clientId=a")
 		}
 		// The servers' goroutines end on their own, a moment after the heads are out.
-		eventually(t, "the goroutines end", func() bool { return runtime.NumGoroutine() <= before+streams/10 })
+		wait.Until(t, "the goroutines end", func() bool { return runtime.NumGoroutine() <= before+streams/10 })
 		f.broadcast(2, 1)
 		first.expectEvent(1, "1")
 	})
@@ -151,14 +153,14 @@ func TestDescriptorsComeBack(t *testing.T) {
 				}
 				_ = p.conn.Close()
 			}
-			eventually(t, "all streams end", func() bool { return f.Stats().Streams == 0 })
+			wait.Until(t, "all streams end", func() bool { return f.Stats().Streams == 0 })
 		}
 		round()
 		before := descriptors(t)
 		for range 5 {
 			round()
 		}
-		eventually(t, "descriptors come back", func() bool { return descriptors(t) <= before })
+		wait.Until(t, "descriptors come back", func() bool { return descriptors(t) <= before })
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestTLS opens streams over TLS, with HTTP/1.1 and with HTTP/2.
@@ -36,7 +38,7 @@ func TestTLS(t *testing.T) {
 		m.RemoveClient("a")
 		tcp.expectEvent(4, "null")
 		tcp.expectEnd()
-		eventually(t, "the stream is gone", func() bool { return m.Stats().Streams == 0 })
+		wait.Until(t, "the stream is gone", func() bool { return m.Stats().Streams == 0 })
 	})
 	t.Run("HTTP/2", func(t *testing.T) {
 		client := server.Client()

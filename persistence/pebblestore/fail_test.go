@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
@@ -209,7 +210,7 @@ func TestFailureReachesReaders(t *testing.T) {
 			}
 			loaded <- err
 		}()
-		eventually(&t, "reader that waits", func() bool { return s.Waiting() == 1 })
+		wait.Until(&t, "reader that waits", func() bool { return s.Waiting() == 1 })
 		close(free)
 		if err := <-committed; err == nil {
 			return errors.New("the commit was acknowledged")

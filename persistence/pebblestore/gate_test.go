@@ -3,16 +3,15 @@ package pebblestore_test
 import (
 	"math"
 	"reflect"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
@@ -39,16 +38,6 @@ func stuckStore(t *testing.T) (s *pebblestore.Store, begun <-chan struct{}, rele
 	}
 	stuck.Store(true)
 	return s, reached, func() { close(free) }
-}
-
-// eventually waits until ok returns true. Other goroutines must make it true.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); runtime.Gosched() {
-		if time.Now().After(deadline) {
-			t.Fatalf("no %s within 30 s", what)
-		}
-	}
 }
 
 // TestNothingIsSeenBeforeItsFsync reads from a store during an fsync. Calls that would show the
@@ -108,7 +97,7 @@ func seenAfterFsync(t *testing.T, w persistence.Write, want persistence.State) {
 			}
 		})
 	}
-	eventually(t, "reader that waits", func() bool { return s.Waiting() == len(looks) })
+	wait.Until(t, "reader that waits", func() bool { return s.Waiting() == len(looks) })
 	released.Store(true)
 	release()
 	if err := <-committed; err != nil {
@@ -158,7 +147,7 @@ func TestCloseWaits(t *testing.T) {
 	go func() { committed <- s.Commit([]persistence.Write{testWrite(0, 2)}) }()
 	<-begun
 	go func() { closed <- s.Close() }()
-	eventually(t, "Close that was begun", func() bool {
+	wait.Until(t, "Close that was begun", func() bool {
 		_, err := s.Load(testRoom(1))
 		return err != nil
 	})
@@ -191,7 +180,7 @@ func TestCloseWaitsForReaders(t *testing.T) {
 	err := s.Rooms(persistence.RoomKey{}, func(persistence.RoomKey, persistence.Position) bool {
 		if walked == 0 {
 			go func() { closed <- s.Close() }()
-			eventually(t, "Close that was begun", func() bool {
+			wait.Until(t, "Close that was begun", func() bool {
 				_, err := s.Load(testRoom(1))
 				return err != nil
 			})

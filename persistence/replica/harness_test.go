@@ -225,14 +225,3 @@ func (o *owner) committed() replication.Committed {
 		}
 	}
 }
-
-// eventually waits until cond returns true. It is for conditions that no event reports.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !cond(); {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}

@@ -3,6 +3,7 @@ package replica_test
 import (
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
@@ -17,7 +18,7 @@ func TestMessagesReachAQuorum(t *testing.T) {
 	if c := o.committed(); c.Replicas < 2 {
 		t.Errorf("committed by %d", c.Replicas)
 	}
-	eventually(t, "all copies hold everything", o.own.CaughtUp)
+	wait.Until(t, "all copies hold everything", o.own.CaughtUp)
 	for name, m := range g.nodes {
 		s, err := m.store.Load(lobby)
 		if err != nil || s.Last != (persistence.Position{Epoch: o.epoch, Seq: 100}) || len(s.History) != 10 {
@@ -88,7 +89,7 @@ func TestForget(t *testing.T) {
 	o, _ := g.own("a")
 	o.propose(3)
 	o.committed()
-	eventually(t, "settled", o.own.CaughtUp)
+	wait.Until(t, "settled", o.own.CaughtUp)
 	o.own.Release()
 	result := make(chan error, 1)
 	g.nodes["c"].Forget(lobby, func(err error) { result <- err })
@@ -96,7 +97,7 @@ func TestForget(t *testing.T) {
 		t.Fatal("a copy that the ring counts on was removed")
 	}
 	g.configure(replication.ReplicaSet{Ring: 2, Members: g.members("a", "b")})
-	eventually(t, "the copy is gone", func() bool {
+	wait.Until(t, "the copy is gone", func() bool {
 		g.nodes["c"].Forget(lobby, func(err error) { result <- err })
 		return <-result == nil
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
@@ -124,7 +125,7 @@ func (o *Observer) to(node Node) *nodes.Client {
 // Agree waits until all nodes that clients know form one cluster without any other member, and have
 // handed over all rooms.
 func (o *Observer) Agree(ctx context.Context) error {
-	return nodes.Eventually(ctx, "the nodes are one cluster", func() (err error) {
+	return wait.Poll(ctx, "the nodes are one cluster", func() (err error) {
 		rings := make(map[string]actors.RingInfo)
 		if known := o.nodes.List(); len(known) > 1 {
 			for _, n := range known {

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/faults/client"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // broker is a server that accepts messages. But first it answers one request with each of the
@@ -129,7 +129,7 @@ func TestNeverTwice(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	p := client.StartPublishers(ctx, client.Load{Rooms: []string{"a"}, Rate: 500, Keyed: 0.5}, nodesOf(server), recorder)
-	proctest.Until(t, "thirty messages", func() bool { return p.Newest()["a"] >= 30 })
+	wait.Until(t, "thirty messages", func() bool { return p.Newest()["a"] >= 30 })
 	p.Stop()
 	keyed := make(map[string]bool)
 	for _, a := range read().Publishes {

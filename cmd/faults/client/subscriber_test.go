@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/faults/client"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // station is a server that sends one script on each stream and closes it. The stream with the last
@@ -59,7 +59,7 @@ func TestSubscriberComesBack(t *testing.T) {
 	recorder, read := newRecorder(t)
 	subs := client.StartSubscribers(t.Context(), client.Audience{Subscribers: 1, Rooms: []string{"a"}}, nodesOf(server), recorder)
 	subs.Calm()
-	proctest.Until(t, "the last message", func() bool { return subs.Behind(map[string]uint64{"a": 6}) == 0 })
+	wait.Until(t, "the last message", func() bool { return subs.Behind(map[string]uint64{"a": 6}) == 0 })
 	if behind := subs.Behind(map[string]uint64{"a": 7}); behind != 1 {
 		t.Errorf("%d behind, want 1", behind)
 	}
@@ -116,7 +116,7 @@ func TestSubscriberOfSeveralRooms(t *testing.T) {
 	subs.Calm()
 	// The first subscriber listens to a, and the second to b. Both get no messages, so only the
 	// second is behind.
-	proctest.Until(t, "the message", func() bool { return subs.Behind(map[string]uint64{"a": 0, "b": 1, "c": 0}) == 1 })
+	wait.Until(t, "the message", func() bool { return subs.Behind(map[string]uint64{"a": 0, "b": 1, "c": 0}) == 1 })
 	subs.Stop()
 	h := read()
 	var frames []string

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
@@ -119,7 +120,7 @@ func (r *readers) do(o order) report {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), o.Timeout)
 	defer cancel()
-	_ = nodes.Eventually(ctx, "all messages", func() error { // the report says what is missing
+	_ = wait.Poll(ctx, "all messages", func() error { // the report says what is missing
 		if r.count(o.Until) > 0 {
 			return errors.New("some are missing")
 		}

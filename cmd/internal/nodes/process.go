@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // ReadyFD is the file descriptor on which a process reports that it is ready for connections.
@@ -105,7 +107,7 @@ func (p *Process) Ended() bool {
 // the error is ErrEnded.
 func (p *Process) Eventually(ctx context.Context, step string, check func() error) error {
 	ended := false
-	err := Eventually(ctx, step, func() error {
+	err := wait.Poll(ctx, step, func() error {
 		over := p.Ended() // before check: a process may do the step and then end
 		err := check()
 		ended = err != nil && over

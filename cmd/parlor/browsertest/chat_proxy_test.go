@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // badProxy is an unreliable proxy between a page and a server.
@@ -55,7 +55,7 @@ func TestChatThroughBadProxy(t *testing.T) {
 	// A message whose answer is lost is sent again, and is still only one.
 	proxy.loseNext.Store(true)
 	b.say("once")
-	proctest.Until(t, "the message is sent twice", func() bool { return proxy.published.Load() == 2 })
+	wait.Until(t, "the message is sent twice", func() bool { return proxy.published.Load() == 2 })
 	b.say("more")
 	b.untilTalk("Ada: once", "Ada: more")
 
@@ -63,7 +63,7 @@ func TestChatThroughBadProxy(t *testing.T) {
 	// continue with the next message.
 	proxy.refuse.Store(true)
 	front.CloseClientConnections()
-	proctest.Until(t, "the stream is refused", func() bool { return proxy.refused.Load() > 0 })
+	wait.Until(t, "the stream is refused", func() bool { return proxy.refused.Load() > 0 })
 	s.publish("lobby", "", `{"message":"missed","from":"Grace"}`)
 	proxy.refuse.Store(false)
 	b.untilTalk("Ada: once", "Ada: more", "Grace: missed")

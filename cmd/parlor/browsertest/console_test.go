@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -43,7 +44,7 @@ func (b *browser) publishes(text string) {
 // untilMessages waits until the console shows these messages, the oldest first.
 func (b *browser) untilMessages(want ...string) {
 	b.t.Helper()
-	proctest.Eventually(b.t, fmt.Sprintf("the console shows %q", want), func() error {
+	wait.Eventually(b.t, fmt.Sprintf("the console shows %q", want), func() error {
 		var texts []string
 		b.Run(&texts, `
 			const rows = document.querySelectorAll('#events [data-kind="message"]');

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // listenScript opens an EventSource and records its events.
@@ -34,7 +34,7 @@ func (b *browser) listen(url string, names ...string) {
 func (b *browser) events(name string, n int) []event {
 	b.t.Helper()
 	var events []event
-	proctest.Until(b.t, fmt.Sprintf("%d events %s", n, name), func() bool {
+	wait.Until(b.t, fmt.Sprintf("%d events %s", n, name), func() bool {
 		b.t.Helper()
 		b.Run(&events, `return window.got.filter((e) => e.event === arguments[0]);`, name)
 		return len(events) >= n

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -51,7 +51,7 @@ func (s *server) publishNumbers(room string, from, to int) {
 // untilConnections waits until a room has this number of streams.
 func (s *server) untilConnections(room string, n int) {
 	s.t.Helper()
-	proctest.Until(s.t, fmt.Sprintf("%d connections to %s", n, room), func() bool {
+	wait.Until(s.t, fmt.Sprintf("%d connections to %s", n, room), func() bool {
 		var info struct{ ConnectionCount int }
 		s.Get("/rooms/"+room, &info)
 		return info.ConnectionCount == n

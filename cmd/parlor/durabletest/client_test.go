@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -36,7 +36,7 @@ const retryPause = 50 * time.Millisecond
 // handle it.
 func (c *client) ask(ctx context.Context, send func(context.Context, *nodes.Client) (nodes.Answer, error)) (nodes.Answer, error) {
 	for {
-		attempt, cancel := context.WithTimeout(ctx, proctest.Patience)
+		attempt, cancel := context.WithTimeout(ctx, wait.Timeout)
 		a, err := send(attempt, c.next())
 		cancel()
 		if err == nil && a.Status < http.StatusInternalServerError {

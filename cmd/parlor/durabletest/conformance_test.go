@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -26,7 +27,7 @@ func TestConformance(t *testing.T) {
 // suite returns the command that runs the conformance suite against a node. One of its tests compares
 // 100,000 bytes one by one, which takes a minute on a busy machine.
 func suite(t *testing.T, n *nodetest.Node, flags ...string) *exec.Cmd {
-	flags = append([]string{"run", fmt.Sprintf("--testTimeout=%d", 4*proctest.Patience.Milliseconds())}, flags...)
+	flags = append([]string{"run", fmt.Sprintf("--testTimeout=%d", 4*wait.Timeout.Milliseconds())}, flags...)
 	vitest := proctest.Command(t, filepath.Join(scripts(), "node_modules", ".bin", "vitest"), flags...)
 	vitest.Dir = scripts()
 	vitest.Env = append(vitest.Env, "SERVER_URL="+n.URL(""), "NO_COLOR=1")

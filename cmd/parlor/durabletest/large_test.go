@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -14,12 +14,12 @@ import (
 // whole request before it reads must get the answer too.
 func TestTooLargeAppend(t *testing.T) {
 	n := nodetest.Start(t, parlor, "serve")
-	if a, err := n.CreateDurable(proctest.Patient(t), "large", "application/octet-stream"); err != nil || a.Status != http.StatusCreated {
+	if a, err := n.CreateDurable(wait.Context(t), "large", "application/octet-stream"); err != nil || a.Status != http.StatusCreated {
 		t.Fatalf("create: %v %v", a, err)
 	}
 	large := nodes.Append{Path: "large", Type: "application/octet-stream", Producer: "p", Data: bytes.Repeat([]byte("x"), 10<<20)}
 	for i := range 20 {
-		a, err := n.Append(proctest.Patient(t), large)
+		a, err := n.Append(wait.Context(t), large)
 		if err != nil {
 			t.Fatalf("append %d: %v", i, err)
 		}

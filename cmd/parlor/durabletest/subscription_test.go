@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -63,7 +63,7 @@ func TestSubscriptionsOutliveCrashes(t *testing.T) {
 			pushed = <-wakes
 		}
 		var claimed wake
-		proctest.Eventually(t, "there is something to claim", func() error {
+		wait.Eventually(t, "there is something to claim", func() error {
 			return c.next().Fetch(ctx, http.MethodPost, subscriptions+"pull/claim", "", `{"worker":"w"}`, &claimed)
 		})
 		victim.Kill()

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -86,7 +87,7 @@ func TestCanary(t *testing.T) {
 		fmt.Fprintf(&answers, "%s %s\n", e.Name, e.Data)
 	}
 	ending.rest()
-	proctest.Until(t, "the webhook is told", func() bool { return strings.Contains(hooks.String(), `"room":"a"`) })
+	wait.Until(t, "the webhook is told", func() bool { return strings.Contains(hooks.String(), `"room":"a"`) })
 
 	// Each place has a sign, a text that must be found there. Otherwise the search would prove
 	// nothing.
@@ -157,7 +158,7 @@ func records(t *testing.T, cluster *kfake.Cluster, last string) string {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), proctest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	var all strings.Builder
 	for !strings.Contains(all.String(), last) {

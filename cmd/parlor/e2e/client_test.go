@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/client"
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestClientOutlivesCrashes kills the server twice while one client publishes and another one
@@ -17,7 +17,7 @@ func TestClientOutlivesCrashes(t *testing.T) {
 	t.Parallel()
 	const messages = 300
 	s := start(t, "--history", "1000")
-	ctx := proctest.Patient(t)
+	ctx := wait.Context(t)
 	newClient := func() *client.Client {
 		c := &client.Client{URL: s.url(""), HTTP: client.NewHTTP(), Retry: func(error, time.Duration) error { return nil }}
 		t.Cleanup(c.HTTP.CloseIdleConnections)

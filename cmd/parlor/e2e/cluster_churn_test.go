@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // churnRounds is the number of failures in the test.
@@ -79,7 +79,7 @@ func TestClusterRetries(t *testing.T) {
 	first := make(map[string]receipt)
 	post := func(n *node, key string) (r receipt) {
 		t.Helper()
-		proctest.Eventually(f.t, fmt.Sprintf("%s is answered at %s", key, n.name), func() (err error) {
+		wait.Eventually(f.t, fmt.Sprintf("%s is answered at %s", key, n.name), func() (err error) {
 			r, err = n.post("room=a", key, fmt.Sprintf(`{"key":%q}`, key))
 			return err
 		})

@@ -12,8 +12,8 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // fleet is a cluster of servers on this machine, with the names n1 to nN. Only the goroutine of the
@@ -94,7 +94,7 @@ func (f *fleet) start(nodes ...*node) {
 		n.server = launch(f.t, *n.server)
 	}
 	for _, n := range nodes {
-		proctest.Eventually(f.t, n.name+" is ready", func() error {
+		wait.Eventually(f.t, n.name+" is ready", func() error {
 			if n.notReady() {
 				return fmt.Errorf("it is not")
 			}
@@ -185,7 +185,7 @@ func (f *fleet) settled() actors.RingInfo {
 	f.t.Helper()
 	begin, up := time.Now(), f.up()
 	var ring actors.RingInfo
-	proctest.Eventually(f.t, "the nodes that serve are one cluster", func() error {
+	wait.Eventually(f.t, "the nodes that serve are one cluster", func() error {
 		rings := make(map[string]actors.RingInfo)
 		for _, n := range up {
 			seen, err := n.ring()

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -136,7 +136,7 @@ func (f *fleet) follow(n *node, format string, rooms ...string) *follower {
 		r.err = r.run()
 	}()
 	f.t.Cleanup(r.close)
-	proctest.Until(f.t, "a stream is open at "+n.name, func() bool {
+	wait.Until(f.t, "a stream is open at "+n.name, func() bool {
 		select {
 		case <-r.done:
 			return true // reaches reports the error
@@ -198,7 +198,7 @@ var errLeft = errors.New("the node went away, or the reader")
 func (r *follower) connect() (*stream, *node, int, error) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(proctest.Patience); time.Now().Before(deadline); <-tick.C {
+	for deadline := time.Now().Add(wait.Timeout); time.Now().Before(deadline); <-tick.C {
 		node := r.f.nodes[r.at%len(r.f.nodes)]
 		run, ok := node.visit()
 		if !ok {
@@ -223,7 +223,7 @@ func (r *follower) connect() (*stream, *node, int, error) {
 		}
 		return st, node, run, nil
 	}
-	return nil, nil, 0, fmt.Errorf("no stream for %v", proctest.Patience)
+	return nil, nil, 0, fmt.Errorf("no stream for %v", wait.Timeout)
 }
 
 // lookUp is how often a follower checks its goal while no event arrives. Streams in plain format
@@ -236,7 +236,7 @@ func (r *follower) read(st *stream, node *node, run int) error {
 	begun := false
 	for count := 0; ; count++ {
 		e, err := st.readBefore(time.Now().Add(lookUp))
-		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(quiet) < proctest.Patience {
+		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(quiet) < wait.Timeout {
 			if r.ended() {
 				return nil
 			}
@@ -288,7 +288,7 @@ func (r *follower) reaches(last map[string]string) {
 	r.mu.Unlock()
 	select {
 	case <-r.done:
-	case <-time.After(proctest.Patience + 5*time.Second):
+	case <-time.After(wait.Timeout + 5*time.Second):
 		r.f.t.Fatalf("the reader of %s is not at %v", r.target, last)
 	}
 	if r.err != nil {

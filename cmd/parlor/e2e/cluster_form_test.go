@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // TestClusterForms checks that nodes form one cluster if they start in any order, that parlor
@@ -85,7 +85,7 @@ func TestClusterRefuses(t *testing.T) {
 			marks[n] = len(n.Stderr.Lines())
 		}
 		p := parlor(t, f.stranger(flags...)...)
-		proctest.Eventually(f.t, name+" is spoken of by both", func() error {
+		wait.Eventually(f.t, name+" is spoken of by both", func() error {
 			if complaint(p.Stderr.Lines()) == "" {
 				return fmt.Errorf("the stranger said nothing of it: %s", p.Stderr.String())
 			}
@@ -139,7 +139,7 @@ func gossipKey(t *testing.T) string { return filepath.Join(certificates(t, "n1")
 func certificates(t *testing.T, names ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "certs")
-	if err := nodes.MakeKeys(proctest.Patient(t), binary, dir, names...); err != nil {
+	if err := nodes.MakeKeys(wait.Context(t), binary, dir, names...); err != nil {
 		t.Fatal(err)
 	}
 	return dir

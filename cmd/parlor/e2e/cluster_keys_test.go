@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // TestClusterKeys checks that a cluster with certificates and encryption works like one without. It
@@ -37,14 +37,14 @@ func TestClusterKeys(t *testing.T) {
 		}
 		return p.Stderr.Lines()[i]
 	}
-	proctest.Until(t, "the stranger says what is wrong", func() bool { return said() != "" })
+	wait.Until(t, "the stranger says what is wrong", func() bool { return said() != "" })
 	t.Logf("the stranger: %s", said())
 	if strings.Contains(p.Stderr.String(), "msg=ready") {
 		t.Error("the stranger says that it is ready, want it to be kept out")
 	}
 	_ = p.Cmd.Process.Kill()
 	p.Wait()
-	proctest.Eventually(f.t, "the stranger is forgotten", func() error {
+	wait.Eventually(f.t, "the stranger is forgotten", func() error {
 		for _, n := range f.nodes {
 			ring, err := n.ring()
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -38,7 +39,7 @@ func (f *fleet) publishTo(room, name string) *load {
 	transport := &http.Transport{MaxIdleConnsPerHost: 16}
 	l := &load{
 		room: room, name: name, doors: f.nodes, stop: make(chan struct{}),
-		client: &http.Client{Transport: transport, Timeout: proctest.Patience / 2},
+		client: &http.Client{Transport: transport, Timeout: wait.Timeout / 2},
 	}
 	for i := range f.up() {
 		for _, keyed := range []bool{true, false} {
@@ -64,7 +65,7 @@ func (l *load) end() []publication {
 func (l *load) flows(t *testing.T, more int64) {
 	t.Helper()
 	goal := l.done.Load() + more
-	proctest.Until(t, fmt.Sprintf("%d more publishes to %s are answered", more, l.room), func() bool { return l.done.Load() >= goal })
+	wait.Until(t, fmt.Sprintf("%d more publishes to %s are answered", more, l.room), func() bool { return l.done.Load() >= goal })
 }
 
 func (l *load) publisher(at int, keyed bool) {
@@ -102,7 +103,7 @@ func (l *load) deliver(at int, keyed bool, p publication) publication {
 	tick := time.NewTicker(loadPace)
 	defer tick.Stop()
 	lost := false // the outcome of an attempt is unknown
-	for deadline := time.Now().Add(proctest.Patience); ; at++ {
+	for deadline := time.Now().Add(wait.Timeout); ; at++ {
 		node := l.doors[at%len(l.doors)]
 		door := server{addr: node.public, client: l.client}
 		answer, err := door.post("room="+l.room, key, p.body)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestClusterMinority pauses two of three nodes. The third one must refuse messages that it can't
@@ -75,7 +75,7 @@ func TestClusterMinority(t *testing.T) {
 	f.settled()
 	for _, room := range rooms {
 		for _, n := range f.nodes {
-			proctest.Until(t, n.name+" is ready", func() bool { return !n.notReady() })
+			wait.Until(t, n.name+" is ready", func() bool { return !n.notReady() })
 			st := n.open("/connect?room="+room, resumeAt(before[room].ID))
 			after := n.publish(room, `{"key":"after-`+n.name+`"}`)
 			for e := st.message(); e.ID != after.ID; e = st.message() {

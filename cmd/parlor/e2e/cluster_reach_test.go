@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestClusterResumeElsewhere checks that a client can reconnect to another node, because ids mean
@@ -86,7 +86,7 @@ func TestClusterAudience(t *testing.T) {
 	counted := func(want int) {
 		t.Helper()
 		for _, n := range f.up() {
-			proctest.Eventually(f.t, fmt.Sprintf("%s counts %d", n.name, want), func() error {
+			wait.Eventually(f.t, fmt.Sprintf("%s counts %d", n.name, want), func() error {
 				if got := n.info("a").ConnectionCount; got != want {
 					return fmt.Errorf("it counts %d", got)
 				}

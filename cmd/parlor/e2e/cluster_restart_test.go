@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -158,7 +159,7 @@ func TestClusterLastOfThree(t *testing.T) {
 	f := startFleet(t, 3)
 	sent := f.nodes[0].publishN("a", 1, 5)
 	f.crash(f.nodes[2])
-	proctest.Eventually(f.t, "the ring is without the dead node", func() error {
+	wait.Eventually(f.t, "the ring is without the dead node", func() error {
 		ring, err := f.nodes[1].ring()
 		if err == nil && member(ring, "n3") != nil {
 			err = fmt.Errorf("it is not")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestDescriptorsRunOut opens more connections than the process may have open files. Open streams
@@ -32,13 +32,13 @@ func TestDescriptorsRunOut(t *testing.T) {
 	}
 
 	leave := crowdIn(t, tcp(s.addr), limit/8)
-	proctest.Until(t, "connections are closed at once", func() bool {
+	wait.Until(t, "connections are closed at once", func() bool {
 		_, how := knock(t, s)
 		return how == "closed"
 	})
 	leaveAdmin := crowdIn(t, tcp(s.admin), limit/2)
 	last := crowdIn(t, tcp(s.addr), 1)
-	proctest.Until(t, "accepts fail", func() bool { return s.metric("parlor_http_accept_errors_total") > 0 })
+	wait.Until(t, "accepts fail", func() bool { return s.metric("parlor_http_accept_errors_total") > 0 })
 	sent := s.publishN("a", 1, 5)
 	for _, st := range live {
 		st.message()
@@ -52,8 +52,8 @@ func TestDescriptorsRunOut(t *testing.T) {
 	last()
 
 	gone := time.Now()
-	proctest.Until(t, "the streams are gone", func() bool { return s.metric("parlor_streams_open") == 0 })
-	proctest.Until(t, "a stream can be had again", func() bool {
+	wait.Until(t, "the streams are gone", func() bool { return s.metric("parlor_streams_open") == 0 })
+	wait.Until(t, "a stream can be had again", func() bool {
 		_, how := knock(t, s)
 		return how == "live"
 	})

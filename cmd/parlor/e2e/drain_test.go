@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // crowdSize is the number of streams with which a drain takes more than a second.
@@ -49,7 +49,7 @@ func crowd(t *testing.T, s *server) []net.Conn {
 			}
 		}
 	})
-	proctest.Until(t, "all streams are open", func() bool {
+	wait.Until(t, "all streams are open", func() bool {
 		return t.Failed() || s.metric("parlor_streams_open") >= crowdSize
 	})
 	return conns
@@ -67,8 +67,8 @@ func TestDrain(t *testing.T) {
 	}
 	conns := crowd(t, s)
 	s.Signal(syscall.SIGTERM)
-	proctest.Until(t, "the server is not ready", s.notReady)
-	proctest.Until(t, "streams are being closed", func() bool {
+	wait.Until(t, "the server is not ready", s.notReady)
+	wait.Until(t, "streams are being closed", func() bool {
 		return s.metric(`parlor_streams_closed_total{reason="shutdown"}`) >= 5
 	})
 
@@ -113,7 +113,7 @@ func checkFarewells(t *testing.T, conns []net.Conn) {
 	t.Helper()
 	retries := make(map[time.Duration]int)
 	for i, conn := range conns {
-		_ = conn.SetReadDeadline(time.Now().Add(proctest.Patience))
+		_ = conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 		answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
 			t.Fatalf("stream %d: %v", i, err)
@@ -145,7 +145,7 @@ func TestSecondSignal(t *testing.T) {
 	sent := s.publish("a", `{"n":1}`)
 	crowd(t, s)
 	s.Signal(syscall.SIGTERM)
-	proctest.Until(t, "the drain is under way", func() bool {
+	wait.Until(t, "the drain is under way", func() bool {
 		return s.metric(`parlor_streams_closed_total{reason="shutdown"}`) >= crowdSize/10
 	})
 	again := time.Now()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -43,7 +44,7 @@ func TestEventSource(t *testing.T) {
 	seen := func(lines int) {
 		t.Helper()
 		for _, p := range readers {
-			proctest.Until(t, fmt.Sprintf("%d lines from %q", lines, p.Cmd.Args), func() bool { return len(p.Stdout.Lines()) >= lines })
+			wait.Until(t, fmt.Sprintf("%d lines from %q", lines, p.Cmd.Args), func() bool { return len(p.Stdout.Lines()) >= lines })
 		}
 	}
 	seen(1 + 2)

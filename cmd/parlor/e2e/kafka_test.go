@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestKafkaOutage stops the broker while messages are published at three nodes. Meanwhile it kills
@@ -104,7 +104,7 @@ func TestKafkaStatus(t *testing.T) {
 	shows := func(s *server, what string, connected bool) {
 		t.Helper()
 		want := fmt.Sprintf(`{"producer":{"connected":%v},"consumer":{"connected":%v,"currentAggregation":{}}}`, connected, connected)
-		proctest.Until(t, what+": "+want, func() bool {
+		wait.Until(t, what+": "+want, func() bool {
 			var status json.RawMessage
 			s.get("/kafka/status", &status)
 			return string(status) == want
@@ -143,7 +143,7 @@ func TestKafkaConsume(t *testing.T) {
 	}
 	has := func(n int) {
 		t.Helper()
-		proctest.Within(t, sinkPatience, fmt.Sprintf("%d records are published to each room", n), func() error {
+		wait.Eventually(t, fmt.Sprintf("%d records are published to each room", n), func() error {
 			for _, room := range rooms {
 				if seq := f.any().info(room).Seq; seq < uint64(n) {
 					return fmt.Errorf("%d to %s", seq, room)

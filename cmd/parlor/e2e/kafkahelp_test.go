@@ -7,18 +7,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
-
-// sinkPatience is the timeout for messages that are delivered after a crash. Rooms are checked for
-// undelivered messages every half minute, and a failed delivery is repeated some seconds later.
-const sinkPatience = 90 * time.Second
 
 // broker is a Kafka broker in this process. It can be stopped and started again with the same data.
 type broker struct {
@@ -108,7 +104,7 @@ func (tp *topic) of(room string) *delivered {
 // until reads until every room has a record with its id in newest.
 func (tp *topic) until(newest map[string]string) {
 	tp.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), sinkPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
 	defer cancel()
 	missing := func() string {
 		for room, id := range newest {
@@ -121,7 +117,7 @@ func (tp *topic) until(newest map[string]string) {
 	for missing() != "" {
 		fetches := tp.client.PollFetches(ctx)
 		if ctx.Err() != nil {
-			tp.t.Fatalf("topic %s lacks, after %v, %s", tp.name, sinkPatience, missing())
+			tp.t.Fatalf("topic %s lacks, after %v, %s", tp.name, wait.Timeout, missing())
 		}
 		fetches.EachRecord(tp.take)
 	}

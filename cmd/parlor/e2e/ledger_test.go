@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // publication is a message that was sent, with its result.
@@ -33,7 +33,7 @@ func storm(s *server, room, name string, answers int64, end func()) []publicatio
 		mu      sync.Mutex
 		sent    []publication // guarded by mu
 		count   atomic.Int64
-		latest  = time.Now().Add(proctest.Patience)
+		latest  = time.Now().Add(wait.Timeout)
 	)
 	for w := range 4 {
 		workers.Go(func() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestMemoryLimit fills rooms that can't sleep, because somebody listens. The node has to refuse
@@ -36,7 +36,7 @@ func TestMemoryLimit(t *testing.T) {
 	for _, st := range streams {
 		st.close()
 	}
-	proctest.Eventually(t, "a new room accepts a large message", func() error {
+	wait.Eventually(t, "a new room accepts a large message", func() error {
 		_, err := s.post("room=new", "", body)
 		return err
 	})

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // jsonHas reports whether a JSON object has this text as the value of the key.
@@ -48,7 +48,7 @@ func TestSleepingRoom(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--update", "0", "--idle", "20ms")
 	asleep := func() {
-		proctest.Until(t, "the room sleeps", func() bool { return s.metric("parlor_rooms_awake") == 0 })
+		wait.Until(t, "the room sleeps", func() bool { return s.metric("parlor_rooms_awake") == 0 })
 	}
 	early := s.open("/connect?room=a")
 	early.next()
@@ -56,7 +56,7 @@ func TestSleepingRoom(t *testing.T) {
 		asleep()
 		late := s.open("/connect?room=a&replay=0")
 		late.next()
-		proctest.Until(t, "the room knows of both", func() bool { return s.info("a").ConnectionCount == 2 })
+		wait.Until(t, "the room knows of both", func() bool { return s.info("a").ConnectionCount == 2 })
 		asleep()
 		r := s.publish("a", fmt.Sprintf(`{"n":%d}`, n))
 		r.want(t, early.message())
@@ -65,7 +65,7 @@ func TestSleepingRoom(t *testing.T) {
 			t.Errorf("publish: got %s with %d subscribers, want seq %d and 2", r.ID, r.Subscribers, n+1)
 		}
 		late.close()
-		proctest.Until(t, "the stream has left", func() bool { return s.metric("parlor_streams_open") == 1 })
+		wait.Until(t, "the stream has left", func() bool { return s.metric("parlor_streams_open") == 1 })
 	}
 }
 
@@ -118,7 +118,7 @@ func TestNothingLeaks(t *testing.T) {
 				st.close()
 			}
 		}
-		proctest.Until(t, "the streams are gone", func() bool {
+		wait.Until(t, "the streams are gone", func() bool {
 			return s.metric("parlor_streams_open") == 0 && s.metric("parlor_http_streams") == 0
 		})
 	}
@@ -127,7 +127,7 @@ func TestNothingLeaks(t *testing.T) {
 	files, routines := s.metric("process_open_fds"), s.metric("go_goroutines")
 	visit(200)
 	s.client.CloseIdleConnections()
-	proctest.Until(t, "files and goroutines are as before", func() bool {
+	wait.Until(t, "files and goroutines are as before", func() bool {
 		return s.metric("process_open_fds") <= files && s.metric("go_goroutines") <= routines+2
 	})
 }

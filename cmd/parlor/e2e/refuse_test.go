@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -70,7 +71,7 @@ func TestReadyDescriptorIsNotOpen(t *testing.T) {
 	t.Parallel()
 	for _, fd := range []string{"5", "6", "99"} {
 		p := parlor(t, "serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", t.TempDir(), "--ready-fd", fd)
-		proctest.Until(t, "the server has ended or serves", func() bool {
+		wait.Until(t, "the server has ended or serves", func() bool {
 			return p.Ended() || strings.Contains(p.Stderr.String(), "msg=serving")
 		})
 		_ = p.Cmd.Process.Kill()

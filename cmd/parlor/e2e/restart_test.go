@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // TestCleanRestart checks that a server which is asked to stop ends with exit code 0 and loses
@@ -117,7 +117,7 @@ func TestSilentConnectionsDoNotHoldUp(t *testing.T) {
 			if _, err := io.WriteString(conn, said); err != nil {
 				t.Fatal(err)
 			}
-			proctest.Until(t, "the connection was accepted", func() bool { return s.metric("parlor_http_connections") == 1 })
+			wait.Until(t, "the connection was accepted", func() bool { return s.metric("parlor_http_connections") == 1 })
 			begin := time.Now()
 			s.terminate()
 			// The timeout for the head of a request is 5 s.

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // until reads until a bookmark shows that the stream has received the newest message of every room.
 func (c *chains) until(st *stream, newest map[string]receipt) {
 	st.t.Helper()
-	for deadline := time.Now().Add(proctest.Patience); ; {
+	for deadline := time.Now().Add(wait.Timeout); ; {
 		e, err := st.readBefore(deadline)
 		if err == nil {
 			err = c.take(e)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/persistence"
@@ -75,12 +76,12 @@ func launch(t *testing.T, like server) *server {
 			return append([]string{"env", fmt.Sprint("GOMEMLIMIT=", s.memory)}, args...)
 		}
 	}
-	if err := n.Start(proctest.Patient(t)); err != nil {
+	if err := n.Start(wait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	s.Process, s.addr, s.admin = proctest.Adopt(t, n.Process()), n.Public, n.Admin
 	transport := &http.Transport{MaxIdleConnsPerHost: 16, TLSClientConfig: s.tls}
-	s.client = &http.Client{Transport: transport, Timeout: proctest.Patience}
+	s.client = &http.Client{Transport: transport, Timeout: wait.Timeout}
 	t.Cleanup(transport.CloseIdleConnections)
 	return s
 }
@@ -145,7 +146,7 @@ func (s *server) publish(room, body string) receipt {
 func (s *server) insist(what string, ask func() error) {
 	s.t.Helper()
 	var err error
-	proctest.Eventually(s.t, what, func() error {
+	wait.Eventually(s.t, what, func() error {
 		var no *refusal
 		if err = ask(); errors.As(err, &no) && no.status >= http.StatusServiceUnavailable {
 			return err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka/kafkatest"
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // sink returns the state of a sink from GET /ready.
@@ -30,7 +30,7 @@ func (s *server) sink(name string) actors.SinkInfo {
 // waits waits until exactly that many records wait for a sink.
 func (s *server) waits(sink string, records int64) {
 	s.t.Helper()
-	proctest.Within(s.t, sinkPatience, fmt.Sprintf("%d records wait for %s", records, sink), func() error {
+	wait.Eventually(s.t, fmt.Sprintf("%d records wait for %s", records, sink), func() error {
 		if now := s.sink(sink).Waiting; now != records {
 			return fmt.Errorf("%d do", now)
 		}
@@ -51,7 +51,7 @@ func TestSinkShows(t *testing.T) {
 	for i := range n {
 		last = s.publish("a", fmt.Sprintf(`{"n":%d,"pad":%q}`, i, strings.Repeat("x", size)))
 	}
-	proctest.Until(t, "rooms fail", func() bool { return s.sink("messages").Failing > 0 })
+	wait.Until(t, "rooms fail", func() bool { return s.sink("messages").Failing > 0 })
 	info := s.sink("messages")
 	if info.Dropped == 0 || info.Waiting == 0 || info.Waiting+info.Dropped != n || info.Bytes > 1<<20 {
 		t.Errorf("got %+v, want %d waiting or dropped, and both, within 1 MiB", info, n)
@@ -62,7 +62,7 @@ func TestSinkShows(t *testing.T) {
 			Name: "messages", Waiting: value("waiting"), Bytes: value("waiting_bytes"), Failing: value("failing_rooms"), Dropped: value("dropped_total"),
 		}
 	}
-	proctest.Until(t, "/metrics shows what /ready shows", func() bool { return shown() == s.sink("messages") })
+	wait.Until(t, "/metrics shows what /ready shows", func() bool { return shown() == s.sink("messages") })
 	allow()
 	s.waits("messages", 0)
 	if left := s.sink("messages"); left.Bytes != 0 || left.Failing != 0 || left.Dropped != info.Dropped {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // The queue of a stream holds two batches. A reader that keeps up is never more than one batch
@@ -66,11 +66,11 @@ func flood(s *server, watchers []*watcher, enough func() bool) {
 	s.t.Helper()
 	body := `{"pad":"` + strings.Repeat("x", 1000) + `"}`
 	for begin := time.Now(); !enough(); {
-		if time.Since(begin) > proctest.Patience {
-			s.t.Fatalf("flood the slow reader: want it to be seen within %v", proctest.Patience)
+		if time.Since(begin) > wait.Timeout {
+			s.t.Fatalf("flood the slow reader: want it to be seen within %v", wait.Timeout)
 		}
 		newest := batch(s, body)
-		proctest.Until(s.t, "readers that keep up have everything", func() bool {
+		wait.Until(s.t, "readers that keep up have everything", func() bool {
 			for _, w := range watchers {
 				select {
 				case <-w.ended:
@@ -201,7 +201,7 @@ func TestSilentReaderIsCut(t *testing.T) {
 	stalled := openBy(t, smallWindow(s.addr), "/connect?room=a")
 	flood(s, watchers, func() bool { return s.metric("parlor_streams_parked") == 1 })
 	begin := time.Now()
-	proctest.Until(t, "the stalled stream is cut", func() bool {
+	wait.Until(t, "the stalled stream is cut", func() bool {
 		return s.metric(`parlor_streams_closed_total{reason="stalled"}`) == 1
 	})
 	t.Logf("cut after %v", time.Since(begin))
@@ -214,5 +214,5 @@ func TestSilentReaderIsCut(t *testing.T) {
 		}
 	}
 	r := s.publish("a", `{}`)
-	proctest.Until(t, "the other reader goes on", func() bool { return watchers[0].seen.Load() == position(t, r.ID).Seq })
+	wait.Until(t, "the other reader goes on", func() bool { return watchers[0].seen.Load() == position(t, r.ID).Seq })
 }

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 const greeting = "Connected to SSE stream"
@@ -25,12 +25,12 @@ type dialer func() (net.Conn, error)
 
 // tcp connects over plain TCP.
 func tcp(addr string) dialer {
-	return func() (net.Conn, error) { return net.DialTimeout("tcp", addr, proctest.Patience) }
+	return func() (net.Conn, error) { return net.DialTimeout("tcp", addr, wait.Timeout) }
 }
 
 // smallWindow connects with a receive buffer of 4 KiB.
 func smallWindow(addr string) dialer {
-	d := net.Dialer{Timeout: proctest.Patience, Control: func(_, _ string, c syscall.RawConn) error {
+	d := net.Dialer{Timeout: wait.Timeout, Control: func(_, _ string, c syscall.RawConn) error {
 		var sockErr error
 		err := c.Control(func(fd uintptr) {
 			sockErr = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10)
@@ -127,7 +127,7 @@ func tryOpen(t *testing.T, dial dialer, target string, headers ...string) (*stre
 	}
 	t.Cleanup(func() { _ = conn.Close() })
 	r := &recorded{Conn: conn}
-	opened, err := nodes.Open(r, time.Now().Add(proctest.Patience), "parlor.test", target, headers...)
+	opened, err := nodes.Open(r, time.Now().Add(wait.Timeout), "parlor.test", target, headers...)
 	if err != nil {
 		return nil, err
 	}
@@ -135,13 +135,13 @@ func tryOpen(t *testing.T, dial dialer, target string, headers ...string) (*stre
 }
 
 // read returns the next event or bookmark. A bookmark has no data.
-func (st *stream) read() (sse.Event, error) { return st.readBefore(time.Now().Add(proctest.Patience)) }
+func (st *stream) read() (sse.Event, error) { return st.readBefore(time.Now().Add(wait.Timeout)) }
 
 func (st *stream) readBefore(deadline time.Time) (sse.Event, error) { return st.Next(deadline) }
 
 // readMessage returns the next event that is not the greeting, an update or a bookmark.
 func (st *stream) readMessage() (sse.Event, error) {
-	for deadline := time.Now().Add(proctest.Patience); ; {
+	for deadline := time.Now().Add(wait.Timeout); ; {
 		e, err := st.readBefore(deadline)
 		if err != nil || e.Data != nil && e.Name != "update" && string(e.Data) != greeting {
 			return e, err
@@ -167,7 +167,7 @@ func (st *stream) message() sse.Event { st.t.Helper(); return st.must(st.readMes
 // update returns the next update.
 func (st *stream) update() sse.Event {
 	st.t.Helper()
-	for deadline := time.Now().Add(proctest.Patience); ; {
+	for deadline := time.Now().Add(wait.Timeout); ; {
 		if e := st.must(st.readBefore(deadline)); e.Name == "update" {
 			return e
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -23,7 +24,7 @@ func TestTail(t *testing.T) {
 	one, two := tail(20, "a"), tail(28, "b", "a")
 	seen := func(p *proctest.Process, lines int) {
 		t.Helper()
-		proctest.Until(t, fmt.Sprintf("tail has printed %d lines", lines), func() bool { return len(p.Stdout.Lines()) >= lines })
+		wait.Until(t, fmt.Sprintf("tail has printed %d lines", lines), func() bool { return len(p.Stdout.Lines()) >= lines })
 	}
 	seen(one, 3)
 	seen(two, 4)

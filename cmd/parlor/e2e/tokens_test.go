@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // answer is the answer to a request.
@@ -38,7 +38,7 @@ func (s *server) ask(raw string) answer {
 		s.t.Fatal(err)
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(proctest.Patience))
+	_ = conn.SetDeadline(time.Now().Add(wait.Timeout))
 	if _, err := io.WriteString(conn, raw); err != nil {
 		s.t.Fatal(err)
 	}

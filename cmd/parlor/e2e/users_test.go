@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // wantReplaced checks that a stream has ended because its user opened another one.
@@ -146,7 +146,7 @@ func TestPublishToUser(t *testing.T) {
 			others = append(others, n.open(path, bearing(is.of("bob"))), n.open(path+"&client=ann", bearing(is.of(""))))
 		}
 		from := f.nodes[2]
-		proctest.Eventually(f.t, "all streams are known", func() error {
+		wait.Eventually(f.t, "all streams are known", func() error {
 			if n := from.info(room).ConnectionCount; n != len(anns)+len(others) {
 				return fmt.Errorf("%d are", n)
 			}

@@ -20,7 +20,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // endpoint is a server that gets events from a webhook. It can be stopped and started again at the
@@ -70,7 +70,7 @@ func (e *endpoint) start() {
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	e.server = &http.Server{Handler: http.HandlerFunc(e.serve), ReadHeaderTimeout: proctest.Patience}
+	e.server = &http.Server{Handler: http.HandlerFunc(e.serve), ReadHeaderTimeout: wait.Timeout}
 	go func(s *http.Server) { _ = s.Serve(listener) }(e.server) // ends with stop
 }
 
@@ -125,7 +125,7 @@ func (e *endpoint) told(room string) []hook {
 func (e *endpoint) expect(room string, events ...string) {
 	e.t.Helper()
 	want := slices.Sorted(slices.Values(events))
-	proctest.Within(e.t, sinkPatience, fmt.Sprintf("%d events of %s are told", len(events), room), func() error {
+	wait.Eventually(e.t, fmt.Sprintf("%d events of %s are told", len(events), room), func() error {
 		if told := len(e.told(room)); told < len(events) {
 			return fmt.Errorf("%d are", told)
 		}
@@ -158,11 +158,11 @@ func TestWebhook(t *testing.T) {
 				streams = append(streams, n.open("/connect?room=a"))
 			}
 		}
-		proctest.Until(t, "all are counted", func() bool { return f.any().info("a").ConnectionCount == len(streams) })
+		wait.Until(t, "all are counted", func() bool { return f.any().info("a").ConnectionCount == len(streams) })
 		for _, st := range streams {
 			st.close()
 		}
-		proctest.Until(t, "all have left", func() bool { return f.any().info("a").ConnectionCount == 0 })
+		wait.Until(t, "all have left", func() bool { return f.any().info("a").ConnectionCount == 0 })
 	}
 	e.expect("a", "occupied", "vacated", "occupied", "vacated")
 }

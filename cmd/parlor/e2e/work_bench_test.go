@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
@@ -46,7 +47,7 @@ func startWriters(b *testing.B, program string, size int) (all []*nodes.Node) {
 		}
 		nodes.Join(all...)
 	}
-	if err := nodes.All(all, func(n *nodes.Node) error { return n.Restart(proctest.Patient(b)) }); err != nil {
+	if err := nodes.All(all, func(n *nodes.Node) error { return n.Restart(wait.Context(b)) }); err != nil {
 		b.Fatal(err)
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -23,7 +24,7 @@ func Start(t *testing.T) *Browser {
 	chromium := proctest.LookPath(t, "chromium", "chromium")
 	driver := proctest.LookPath(t, "chromedriver", "chromium-driver")
 	profile := newProfile(t)
-	at := webdriver{base: startDriver(t, driver, profile), client: &http.Client{Timeout: 2 * proctest.Patience}}
+	at := webdriver{base: startDriver(t, driver, profile), client: &http.Client{Timeout: 2 * wait.Timeout}}
 	session, err := at.open(chromium, []string{
 		"--headless=new", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync",
@@ -68,7 +69,7 @@ func newProfile(t *testing.T) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		proctest.Eventually(t, "the browser's profile is removed", func() error { return os.RemoveAll(dir) })
+		wait.Eventually(t, "the browser's profile is removed", func() error { return os.RemoveAll(dir) })
 	})
 	return dir
 }

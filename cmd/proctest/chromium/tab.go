@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // Tab is a window of a browser.
@@ -92,7 +92,7 @@ func (p *Tab) Run(out any, script string, args ...any) {
 // Until waits until a JavaScript expression holds in the page.
 func (p *Tab) Until(expr string, args ...any) {
 	p.t.Helper()
-	proctest.Until(p.t, fmt.Sprintf("the page satisfies %s %q", expr, args), func() (holds bool) {
+	wait.Until(p.t, fmt.Sprintf("the page satisfies %s %q", expr, args), func() (holds bool) {
 		p.t.Helper()
 		p.Run(&holds, "return Boolean("+expr+");", args...)
 		return holds

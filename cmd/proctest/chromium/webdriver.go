@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 type object = map[string]any
@@ -71,7 +71,7 @@ func (w webdriver) open(chromium string, args []string) (webdriver, error) {
 		"browserName":         "chrome",
 		"goog:chromeOptions":  object{"binary": chromium, "args": args},
 		"goog:loggingPrefs":   object{"browser": "ALL"},
-		"timeouts":            object{"script": proctest.Patience.Milliseconds(), "pageLoad": proctest.Patience.Milliseconds()},
+		"timeouts":            object{"script": wait.Timeout.Milliseconds(), "pageLoad": wait.Timeout.Milliseconds()},
 		"acceptInsecureCerts": false,
 	}}}, &created)
 	return webdriver{base: w.base + "/session/" + created.SessionID, client: w.client}, err

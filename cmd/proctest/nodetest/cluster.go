@@ -10,8 +10,8 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // Cluster is a cluster of the nodes n1 to nN, on loopback. Only the test's goroutine may call its
@@ -47,7 +47,7 @@ func StartClusterWithToken(t *testing.T, program, token string, size int, flags 
 		n.launch()
 	}
 	for _, n := range c.Nodes {
-		n.must(n.Ready(proctest.Patient(t)))
+		n.must(n.Ready(wait.Context(t)))
 	}
 	c.Settle()
 	return c
@@ -57,8 +57,8 @@ func StartClusterWithToken(t *testing.T, program, token string, size int, flags 
 // over.
 func (c *Cluster) Settle() {
 	c.t.Helper()
-	ctx := proctest.Patient(c.t)
-	proctest.Eventually(c.t, "the nodes are one cluster", func() (err error) {
+	ctx := wait.Context(c.t)
+	wait.Eventually(c.t, "the nodes are one cluster", func() (err error) {
 		rings := make(map[string]actors.RingInfo)
 		for _, n := range c.running() {
 			if rings[n.Name], err = n.Ring(ctx); err != nil {
@@ -78,9 +78,9 @@ func (c *Cluster) Owner(kind, room string) *Node {
 	c.t.Helper()
 	var owner *Node
 	path := "/rooms/" + room + "?" + url.Values{"kind": {kind}}.Encode()
-	proctest.Eventually(c.t, "a node that runs owns "+room, func() error {
+	wait.Eventually(c.t, "a node that runs owns "+room, func() error {
 		var info actors.RoomInfo
-		if err := c.running()[0].Fetch(proctest.Patient(c.t), http.MethodGet, path, "", "", &info); err != nil {
+		if err := c.running()[0].Fetch(wait.Context(c.t), http.MethodGet, path, "", "", &info); err != nil {
 			return err
 		}
 		i := slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.Name == info.Owner })

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
@@ -46,7 +47,7 @@ func At(t *testing.T, name, address string) *Node {
 	t.Cleanup(transport.CloseIdleConnections)
 	n := &Node{t: t}
 	n.Node.Name, n.Public = name, address
-	n.Client = nodes.Client{URL: "http://" + address, HTTP: &http.Client{Transport: transport, Timeout: proctest.Patience}}
+	n.Client = nodes.Client{URL: "http://" + address, HTTP: &http.Client{Transport: transport, Timeout: wait.Timeout}}
 	return n
 }
 
@@ -60,13 +61,13 @@ func (n *Node) URL(path string) string { return n.Client.URL + path }
 func (n *Node) Run() {
 	n.t.Helper()
 	n.launch()
-	n.must(n.Ready(proctest.Patient(n.t)))
+	n.must(n.Ready(wait.Context(n.t)))
 }
 
 // launch starts the program and returns when it can be connected to.
 func (n *Node) launch() {
 	n.t.Helper()
-	n.must(n.Node.Start(proctest.Patient(n.t)))
+	n.must(n.Node.Start(wait.Context(n.t)))
 	proctest.Adopt(n.t, n.Process())
 }
 
@@ -78,7 +79,7 @@ func (n *Node) must(err error) {
 }
 
 // End asks the program to stop, waits for that, and checks that the exit code is 0.
-func (n *Node) End() { n.t.Helper(); n.must(n.Node.End(proctest.Patient(n.t))) }
+func (n *Node) End() { n.t.Helper(); n.must(n.Node.End(wait.Context(n.t))) }
 
 // Stop freezes the program: its connections stay, and it does nothing, until
 // Continue or Kill.

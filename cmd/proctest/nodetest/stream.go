@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
-	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
 // Stream is an open event stream, which is read until the test ends. It keeps all events that have
@@ -42,9 +42,9 @@ func (n *Node) Resume(path, lastEventID string) *Stream {
 	if n.Token != "" {
 		headers = append(headers, "Authorization: Bearer "+n.Token)
 	}
-	conn, err := net.DialTimeout("tcp", n.Public, proctest.Patience)
+	conn, err := net.DialTimeout("tcp", n.Public, wait.Timeout)
 	n.must(err)
-	opened, err := nodes.Open(conn, time.Now().Add(proctest.Patience), n.Public, path, headers...)
+	opened, err := nodes.Open(conn, time.Now().Add(wait.Timeout), n.Public, path, headers...)
 	n.must(err)
 	n.must(opened.Check())
 	s := &Stream{node: n, path: path, stream: opened, done: make(chan struct{})}
@@ -98,7 +98,7 @@ func (s *Stream) Events(names ...string) []sse.Event {
 func (s *Stream) Wait(count int, names ...string) []sse.Event {
 	s.node.t.Helper()
 	var found []sse.Event
-	proctest.Eventually(s.node.t, fmt.Sprintf("%d of %q on %s at %s", count, names, s.path, s.node.Name), func() error {
+	wait.Eventually(s.node.t, fmt.Sprintf("%d of %q on %s at %s", count, names, s.path, s.node.Name), func() error {
 		open := s.Open() // asked first, for what came before the end counts
 		if found = s.Events(names...); len(found) >= count {
 			return nil
