@@ -1,6 +1,7 @@
 package remoting_test
 
 import (
+	"bytes"
 	"crypto/tls"
 	"os"
 	"path/filepath"
@@ -119,6 +120,7 @@ func (r *receiver) Receive(m remoting.Message) bool {
 	if r.slow {
 		<-r.node.over
 	}
+	m.Payload = bytes.Clone(m.Payload)
 	if string(m.Payload) == "panic" {
 		panic("as the test wants")
 	}

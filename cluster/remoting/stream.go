@@ -198,7 +198,7 @@ func (s *Stream) readOne(r *bufio.Reader) error {
 			return nil
 		}
 	}
-	payload, err := readPayload(r, size)
+	payload, err := readBytes(r, size)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (s *Stream) readOne(r *bufio.Reader) error {
 type Message struct {
 	// Number connects an answer with its request. Only the service interprets it.
 	Number uint64
-	// Payload must not change after Send. The receiver may keep it.
+	// Payload must not change after Send. A receiver may use it until Receive returns.
 	Payload []byte
 }
 
@@ -233,10 +233,9 @@ func (m *Message) size() int { return messageOverhead + len(m.Payload) }
 
 // write writes a message.
 func (m *Message) write(w *bufio.Writer) error {
-	var head [headBytes]byte
-	binary.LittleEndian.PutUint32(head[:], uint32(len(m.Payload)))
-	binary.LittleEndian.PutUint64(head[4:], m.Number)
-	if _, err := w.Write(head[:]); err != nil {
+	head := binary.LittleEndian.AppendUint32(w.AvailableBuffer(), uint32(len(m.Payload)))
+	head = binary.LittleEndian.AppendUint64(head, m.Number)
+	if _, err := w.Write(head); err != nil {
 		return err
 	}
 	_, err := w.Write(m.Payload)
@@ -245,18 +244,26 @@ func (m *Message) write(w *bufio.Writer) error {
 
 // readHead reads the head of a message whose payload has at most limit bytes.
 func readHead(r *bufio.Reader, limit int) (number uint64, size int, err error) {
-	var head [headBytes]byte
-	if _, err := io.ReadFull(r, head[:]); err != nil {
+	head, err := readBytes(r, headBytes)
+	if err != nil {
 		return 0, 0, err
 	}
-	if n := binary.LittleEndian.Uint32(head[:]); int64(n) <= int64(limit) {
+	if n := binary.LittleEndian.Uint32(head); int64(n) <= int64(limit) {
 		return binary.LittleEndian.Uint64(head[4:]), int(n), nil
 	}
-	return 0, 0, fmt.Errorf("a message has %d bytes, and the limit is %d", binary.LittleEndian.Uint32(head[:]), limit)
+	return 0, 0, fmt.Errorf("a message has %d bytes, and the limit is %d", binary.LittleEndian.Uint32(head), limit)
 }
 
-// readPayload reads a payload.
-func readPayload(r *bufio.Reader, size int) ([]byte, error) {
+// readBytes reads this many bytes. They are valid until the next read.
+func readBytes(r *bufio.Reader, size int) ([]byte, error) {
+	if size <= r.Size() { // needs no copy
+		buffered, err := r.Peek(size)
+		if err == io.EOF && len(buffered) > 0 {
+			err = io.ErrUnexpectedEOF
+		}
+		_, _ = r.Discard(len(buffered))
+		return buffered, err
+	}
 	if size <= preallocated {
 		payload := make([]byte, size)
 		_, err := io.ReadFull(r, payload)

@@ -55,6 +55,7 @@ func (s *Set) tick() {
 		for i := range s.shards {
 			for _, r := range s.shards[i].takeTicking() {
 				r.mu.Lock()
+				r.ticking = false
 				if !r.removed && r.core != nil {
 					r.step(replication.Tick{Now: now()})
 				}

@@ -20,12 +20,13 @@ type replica struct {
 	// Guarded by mu.
 	core    *replication.Core   // nil while it is being read from disk
 	queue   []replication.Input // inputs that came while the core was read
-	steps   []replication.Input // inputs of the present step; nil between steps
+	steps   []replication.Input // inputs of the present step; empty between steps
 	to      []string            // nodes that get the next message; empty between steps
 	owner   *Ownership          // nil while no code at this node owns the room or wants to
 	deleted func(error)         // called after the deletion from disk; nil if there is none
 	usedAt  time.Time
 	memory  int  // bytes that were reported to the budget
+	ticking bool // it gets the next tick
 	removed bool // no longer in memory: the caller has to find the room's new replica
 }
 
@@ -133,17 +134,17 @@ func (r *replica) input(in replication.Input) {
 
 // step gives the core an input, and then the messages that the core sends to itself.
 func (r *replica) step(in replication.Input) {
-	if r.steps != nil { // called during another step
-		r.steps = append(r.steps, in)
+	if r.steps = append(r.steps, in); len(r.steps) > 1 { // called during another step
 		return
 	}
-	r.steps = append(r.steps, in)
 	for i := 0; i < len(r.steps); i++ {
 		r.perform(r.core.Step(r.steps[i]))
 	}
-	r.steps = nil
+	clear(r.steps)
+	r.steps = r.steps[:0]
 	r.countMemory()
-	if r.core.NeedsTicks() {
+	if !r.ticking && r.core.NeedsTicks() {
+		r.ticking = true
 		r.set.needTicks(r)
 	}
 }

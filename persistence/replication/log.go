@@ -24,8 +24,8 @@ const (
 // the turns were.
 type log struct {
 	head    persistence.Head
-	keys    map[uint32]persistence.KeyEntry // by slot
-	storage *persistence.Storage            // used by this log only; nil while nothing was stored
+	keys    map[uint32]*persistence.KeyEntry // by slot; the entries never change
+	storage *persistence.Storage             // used by this log only; nil while nothing was stored
 	window  []entry
 	older   []persistence.Record // newest messages of the turns before the window
 	opts    *Options
@@ -47,15 +47,14 @@ type entry struct {
 // newLog returns the log that a snapshot holds. It shares the snapshot's bytes, and does not change
 // them.
 func newLog(s persistence.Snapshot, o *Options) log {
-	l := log{head: s.Head, keys: make(map[uint32]persistence.KeyEntry, len(s.Keys)), opts: o}
+	l := log{head: s.Head, keys: make(map[uint32]*persistence.KeyEntry, len(s.Keys)), opts: o}
 	if s.Storage.Len() > 0 {
 		l.storage = s.Storage.Clone()
 	}
 	keyOf := make(map[uint64]*persistence.KeyEntry, len(s.Keys)) // by turn
-	for i := range s.Keys {
-		k := &s.Keys[i]
-		l.addKey(*k)
-		keyOf[k.Turn] = k
+	for _, k := range s.Keys {
+		l.addKey(&k)
+		keyOf[k.Turn] = &k
 	}
 	if s.Uneven {
 		l.addOlder(s.History)
@@ -85,7 +84,7 @@ func (l *log) snapshot(limit uint64) persistence.Snapshot {
 		s.History = s.History[1:]
 	}
 	for _, slot := range slices.Sorted(maps.Keys(l.keys)) {
-		s.Keys = append(s.Keys, l.keys[slot])
+		s.Keys = append(s.Keys, *l.keys[slot])
 	}
 	if l.storage.Len() > 0 {
 		s.Storage = l.storage.Clone()
@@ -115,16 +114,19 @@ func (l *log) add(t *persistence.Turn) {
 	}
 	l.head = l.head.After(t, l.storage)
 	if t.Key != nil {
-		l.addKey(*t.Key)
+		l.addKey(t.Key)
 	}
 	l.addToWindow(t)
 }
 
-func (l *log) addKey(k persistence.KeyEntry) {
+func (l *log) addKey(k *persistence.KeyEntry) {
 	if l.keys == nil {
-		l.keys = make(map[uint32]persistence.KeyEntry)
+		l.keys = make(map[uint32]*persistence.KeyEntry)
 	}
-	l.answerBytes += uint64(len(k.Answer)) - uint64(len(l.keys[k.Slot].Answer))
+	if old := l.keys[k.Slot]; old != nil {
+		l.answerBytes -= uint64(len(old.Answer))
+	}
+	l.answerBytes += uint64(len(k.Answer))
 	l.keys[k.Slot] = k
 }
 

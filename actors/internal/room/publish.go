@@ -133,7 +133,8 @@ func stamp(body []byte, stamped bool, ms int64) []byte {
 		out = append(out, ',')
 	}
 	out = append(out, `"timestamp":"`...)
-	out = hub.AppendTime(out, ms)
+	var text [32]byte // formatting needs more space than its result, and out must not grow for that
+	out = append(out, hub.AppendTime(text[:0], ms)...)
 	return append(out, `"}`...)
 }
 
