@@ -134,7 +134,7 @@ func (p *Peers) send(node, service string, m proto.Message) {
 
 // packed encodes a message for a stream. The result must not be changed.
 func packed(number uint64, m proto.Message) remoting.Message {
-	payload, err := proto.Marshal(m)
+	payload, err := rpc.Marshal(m)
 	if err != nil {
 		panic("peers: message not packed: " + err.Error()) // only possible above 2 GiB
 	}
@@ -143,7 +143,7 @@ func packed(number uint64, m proto.Message) remoting.Message {
 
 // unpack decodes a message from another node, and reports whether that was possible.
 func (p *Peers) unpack(from string, m remoting.Message, into proto.Message) bool {
-	err := proto.Unmarshal(m.Payload, into)
+	err := rpc.Unmarshal(m.Payload, into)
 	if err != nil {
 		p.Misunderstood(from, err)
 	}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replication"
@@ -88,12 +86,12 @@ func TestReplicationMessages(t *testing.T) {
 // sent returns a message as it arrives at another node.
 func sent(t *testing.T, m *rpc.Replicate) *rpc.Replicate {
 	t.Helper()
-	b, err := proto.Marshal(m)
+	b, err := rpc.Marshal(m)
 	if err != nil {
 		t.Fatal(err)
 	}
 	arrived := new(rpc.Replicate)
-	if err := proto.Unmarshal(b, arrived); err != nil {
+	if err := rpc.Unmarshal(b, arrived); err != nil {
 		t.Fatal(err)
 	}
 	if arrived.Room.Key() != lobby {
@@ -151,7 +149,7 @@ func FuzzReplicate(f *testing.F) {
 	for _, m := range []replication.Message{
 		replication.Append{First: 1, Turns: turns()}, replication.Transfer{Snapshot: snapshot(2)}, replication.Check{Round: 1},
 	} {
-		b, err := proto.Marshal(rpc.ReplicateOf(lobby, m))
+		b, err := rpc.Marshal(rpc.ReplicateOf(lobby, m))
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -159,7 +157,7 @@ func FuzzReplicate(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := new(rpc.Replicate)
-		if proto.Unmarshal(b, r) != nil {
+		if rpc.Unmarshal(b, r) != nil {
 			return
 		}
 		m, err := r.Message()
@@ -187,12 +185,12 @@ func BenchmarkReplicate(b *testing.B) {
 	m := hot()
 	b.ReportAllocs()
 	for b.Loop() {
-		packed, err := proto.Marshal(rpc.ReplicateOf(lobby, m))
+		packed, err := rpc.Marshal(rpc.ReplicateOf(lobby, m))
 		if err != nil {
 			b.Fatal(err)
 		}
 		r := new(rpc.Replicate)
-		if err := proto.Unmarshal(packed, r); err != nil {
+		if err := rpc.Unmarshal(packed, r); err != nil {
 			b.Fatal(err)
 		}
 		if _, err := r.Message(); err != nil {
