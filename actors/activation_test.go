@@ -39,7 +39,7 @@ func TestOverrun(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, actors.ErrFailed) {
-		t.Errorf("the caller is told %v", err)
+		t.Errorf("the caller got %v", err)
 	}
 	wait.Until(t, "the late call is held", func() bool { return g.waiting.Load() == 1 })
 	behaviour.none(b, "a", s)
@@ -47,14 +47,14 @@ func TestOverrun(t *testing.T) {
 	if err := <-late; !errors.Is(err, context.Canceled) {
 		t.Errorf("the late call's context ended with %v", err)
 	}
-	if r := saysAgain(b, behaviour, s); r != nil {
+	if r := checkRoomWorksAgain(b, behaviour, s); r != nil {
 		t.Error(r)
 	}
 }
 
-// saysAgain checks that the room has stored nothing, and that the next event of the stream is one
+// checkRoomWorksAgain checks that the room has stored nothing, and that the next event of the stream is one
 // that it broadcasts now.
-func saysAgain(b *bench, behaviour *traces, s *stream) error {
+func checkRoomWorksAgain(b *testNode, behaviour *traces, s *stream) error {
 	if err := behaviour.turn(b, "a", func(c *actors.Context) error {
 		if items, err := c.Storage().List(actors.ListOptions{}); err != nil || len(items) > 0 {
 			return fmt.Errorf("stored %v, %w", items, err)
@@ -69,9 +69,9 @@ func saysAgain(b *bench, behaviour *traces, s *stream) error {
 	return nil
 }
 
-// TestOverrunServesWhoWaits checks that calls are answered that wait behind one that takes too
+// TestWaitingCallsSurviveATimeout checks that calls are answered that wait behind one that takes too
 // long.
-func TestOverrunServesWhoWaits(t *testing.T) {
+func TestWaitingCallsSurviveATimeout(t *testing.T) {
 	var s script
 	g := newGate()
 	defer close(g.opened)

@@ -23,14 +23,18 @@ func behaviourOf(v any) (b room.Behaviour) {
 	}
 	if c, ok := v.(BeforeConnecter); ok {
 		b.BeforeConnect = func(t *room.Turn, s *room.Subscriber) error {
-			return roomError(c.BeforeConnect(contextOf(t), toldOf(s)))
+			return roomError(c.BeforeConnect(contextOf(t), subscriberWithData(s)))
 		}
 	}
 	if c, ok := v.(Connecter); ok {
-		b.Connect = func(t *room.Turn, s *room.Subscriber) error { return roomError(c.Connect(contextOf(t), toldOf(s))) }
+		b.Connect = func(t *room.Turn, s *room.Subscriber) error {
+			return roomError(c.Connect(contextOf(t), subscriberWithData(s)))
+		}
 	}
 	if d, ok := v.(Disconnecter); ok {
-		b.Disconnect = func(t *room.Turn, s *room.Subscriber) error { return roomError(d.Disconnect(contextOf(t), toldOf(s))) }
+		b.Disconnect = func(t *room.Turn, s *room.Subscriber) error {
+			return roomError(d.Disconnect(contextOf(t), subscriberWithData(s)))
+		}
 	}
 	if p, ok := v.(Publisher); ok {
 		b.Publish = func(t *room.Turn, m *room.Message) error { return roomError(publishTo(p, t, m)) }

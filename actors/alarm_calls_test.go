@@ -13,15 +13,16 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// TestAlarmCallsComeAbout kills a node while the alarm of one of its rooms calls another of its
+// TestCallsOfAnAlarmAreMade kills a node while the alarm of one of its rooms calls another of its
 // rooms. The calls must be made at another node, once and in order. One of them is too large for
 // one item of storage.
-func TestAlarmCallsComeAbout(t *testing.T) {
+func TestCallsOfAnAlarmAreMade(t *testing.T) {
+	t.Parallel()
 	const large = 125 << 10 // too much for one item, together with the first letter
 	under := newGate()
 	defer close(under.opened)
 	s := newSleeper(nil)
-	f := &kindFleet{kind: kind(s), fleet: newFleetOf(t, all(with(kind(s)), idle(100*time.Millisecond)), "n1", "n2", "n3")}
+	f := &kindCluster{kind: kind(s), testCluster: newClusterOf(t, all(with(kind(s)), idle(100*time.Millisecond)), "n1", "n2", "n3")}
 	rooms := f.rooms("n2", 2)
 	s.alarm = func(c *actors.Context, _ actors.AlarmInfo) error {
 		errs := []error{c.Storage().Put("order", nil)}

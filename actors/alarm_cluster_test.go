@@ -8,11 +8,12 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 )
 
-// TestAlarmSurvivesItsOwner kills the owner of rooms before their alarms are due. The alarms ring
+// TestAlarmSurvivesItsOwner kills the owner of rooms before their alarms are due. The alarms fire
 // at other nodes, although nobody calls the rooms.
 func TestAlarmSurvivesItsOwner(t *testing.T) {
+	t.Parallel()
 	s := newSleeper(nil)
-	f := newKindFleet(t, kind(s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(s), "n1", "n2", "n3")
 	const rooms = 5
 	names := f.rooms("n2", rooms)
 	for wait := 500 * time.Millisecond; ; wait *= 2 {
@@ -20,13 +21,13 @@ func TestAlarmSurvivesItsOwner(t *testing.T) {
 			s.set(f.nodes["n1"], room, time.Now().Add(wait))
 		}
 		f.kill("n2")
-		early := len(s.rings) == 0
+		early := len(s.fires) == 0
 		want := map[string]bool{}
 		for _, room := range names {
 			want[room] = true
 		}
 		for range rooms {
-			r := s.rang(t)
+			r := s.nextAlarm(t)
 			if !want[r.room] || r.RetryCount != 0 {
 				t.Errorf("%+v, want one of %v", r, want)
 			}
@@ -46,11 +47,11 @@ func TestAlarmUnderWayWhenItsOwnerDies(t *testing.T) {
 	begun, release := make(chan struct{}), make(chan struct{})
 	var calls atomic.Int32
 	s := newSleeper(func(c *actors.Context, _ actors.AlarmInfo) error {
-		rings := 0
-		if _, err := c.Storage().GetJSON("rings", &rings); err != nil {
+		fires := 0
+		if _, err := c.Storage().GetJSON("fires", &fires); err != nil {
 			return err
 		}
-		if err := c.Storage().PutJSON("rings", rings+1); err != nil {
+		if err := c.Storage().PutJSON("fires", fires+1); err != nil {
 			return err
 		}
 		if calls.Add(1) == 1 {
@@ -59,22 +60,22 @@ func TestAlarmUnderWayWhenItsOwnerDies(t *testing.T) {
 		}
 		return nil
 	})
-	f := newKindFleet(t, kind(s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(s), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	s.set(f.nodes["n1"], room, time.Now())
 	<-begun
 	f.kill("n2")
 	close(release)
 	for range 2 {
-		s.rang(t)
+		s.nextAlarm(t)
 	}
 	s.do(f.nodes["n1"], room, func(c *actors.Context) error {
-		rings := 0
-		if _, err := c.Storage().GetJSON("rings", &rings); err != nil {
+		fires := 0
+		if _, err := c.Storage().GetJSON("fires", &fires); err != nil {
 			return err
 		}
-		if at, set := c.Storage().GetAlarm(); rings != 1 || set {
-			t.Errorf("rang %d times as the room knows, and is set for %v (%t)", rings, at, set)
+		if at, set := c.Storage().GetAlarm(); fires != 1 || set {
+			t.Errorf("fired %d times as the room knows, and is set for %v (%t)", fires, at, set)
 		}
 		return nil
 	})

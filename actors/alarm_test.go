@@ -12,50 +12,50 @@ import (
 // sleeper is a behaviour that reports its alarms to a test.
 type sleeper struct {
 	*script
-	rings chan ringing
-	alarm alarmer // called when an alarm rings; may be nil
+	fires chan firing
+	alarm alarmer // called when an alarm fires; may be nil
 }
 
-// ringing describes a call of Alarm.
-type ringing struct {
+// firing describes a call of Alarm.
+type firing struct {
 	actors.AlarmInfo
 	room string
 	at   time.Time
 }
 
 func newSleeper(alarm alarmer) *sleeper {
-	return &sleeper{script: new(script), rings: make(chan ringing, 1000), alarm: alarm}
+	return &sleeper{script: new(script), fires: make(chan firing, 1000), alarm: alarm}
 }
 
 // Alarm implements actors.Alarmer.
 func (s *sleeper) Alarm(c *actors.Context, a actors.AlarmInfo) error {
-	defer func() { s.rings <- ringing{a, c.Name(), time.Now()} }()
+	defer func() { s.fires <- firing{a, c.Name(), time.Now()} }()
 	if s.alarm == nil {
 		return nil
 	}
 	return s.alarm(c, a)
 }
 
-// rang waits for the next alarm.
-func (s *sleeper) rang(t testing.TB) ringing {
+// nextAlarm waits for the next alarm.
+func (s *sleeper) nextAlarm(t testing.TB) firing {
 	t.Helper()
 	select {
-	case r := <-s.rings:
+	case r := <-s.fires:
 		return r
 	case <-time.After(30 * time.Second):
-		t.Fatal("no alarm rings")
-		return ringing{}
+		t.Fatal("no alarm fires")
+		return firing{}
 	}
 }
 
 // set sets the alarm of a room.
-func (s *sleeper) set(b *bench, room string, at time.Time) {
+func (s *sleeper) set(b *testNode, room string, at time.Time) {
 	b.t.Helper()
 	s.do(b, room, func(c *actors.Context) error { return c.Storage().SetAlarm(at) })
 }
 
 // alarmOf returns the time for which the alarm of a room is set.
-func (s *sleeper) alarmOf(b *bench, room string) (at time.Time) {
+func (s *sleeper) alarmOf(b *testNode, room string) (at time.Time) {
 	b.t.Helper()
 	s.do(b, room, func(c *actors.Context) error {
 		at, _ = c.Storage().GetAlarm()
@@ -67,9 +67,9 @@ func (s *sleeper) alarmOf(b *bench, room string) (at time.Time) {
 func TestAlarm(t *testing.T) {
 	s := newSleeper(func(c *actors.Context, _ actors.AlarmInfo) error {
 		if at, ok := c.Storage().GetAlarm(); ok {
-			t.Errorf("while it rings an alarm is set for %v", at)
+			t.Errorf("while it fires an alarm is set for %v", at)
 		}
-		return errors.Join(c.Storage().Put("rang", nil), c.Broadcast("rang", 1))
+		return errors.Join(c.Storage().Put("fired", nil), c.Broadcast("fired", 1))
 	})
 	b := open(t, memory(t, 10), with(kind(s)))
 	st := b.connect(sub("a")).greeted()
@@ -78,27 +78,27 @@ func TestAlarm(t *testing.T) {
 	if got := s.alarmOf(b, "a"); !got.Equal(at.Truncate(time.Millisecond)) {
 		t.Errorf("set for %v, want %v", got, at)
 	}
-	r := s.rang(t)
+	r := s.nextAlarm(t)
 	if r.at.Before(at.Truncate(time.Millisecond)) || !r.Scheduled.Equal(at.Truncate(time.Millisecond)) || r.RetryCount != 0 {
 		t.Errorf("%+v of an alarm for %v", r, at)
 	}
-	if e := st.next(); e.Name != "rang" {
+	if e := st.next(); e.Name != "fired" {
 		t.Errorf("the stream was sent %q", e.Name)
 	}
-	s.do(b, "a", func(c *actors.Context) error { wants(t, c.Storage(), map[string]string{"rang": ""}); return nil })
+	s.do(b, "a", func(c *actors.Context) error { wants(t, c.Storage(), map[string]string{"fired": ""}); return nil })
 	if got := s.alarmOf(b, "a"); !got.IsZero() {
 		t.Errorf("afterwards one is set for %v", got)
 	}
 	for _, past := range []time.Time{time.Now(), time.Now().Add(-time.Hour), {}, time.Unix(0, 1)} {
 		s.set(b, "a", past)
-		if r := s.rang(t); r.Scheduled.After(time.Now()) {
+		if r := s.nextAlarm(t); r.Scheduled.After(time.Now()) {
 			t.Errorf("%+v of an alarm for %v", r, past)
 		}
 	}
 }
 
-// TestAlarmIsReplaced moves some alarms and deletes others. When the last alarm has rung, the
-// deleted ones must not have rung before.
+// TestAlarmIsReplaced moves some alarms and deletes others. When the last alarm has fired, the
+// deleted ones must not have fired before.
 func TestAlarmIsReplaced(t *testing.T) {
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), with(kind(s)))
@@ -124,20 +124,20 @@ func TestAlarmIsReplaced(t *testing.T) {
 	}
 	want := map[string]time.Time{"later": later, "sooner": soon, "moved-later": later, "then-rejected": soon, "last": last}
 	for range want {
-		r := s.rang(t)
+		r := s.nextAlarm(t)
 		at, wanted := want[r.room]
 		if !wanted || !r.Scheduled.Equal(at.Truncate(time.Millisecond)) {
 			t.Errorf("%+v, want it at %v, %v", r, at, wanted)
 		}
 	}
-	if len(s.rings) > 0 {
-		t.Errorf("%+v rang besides", <-s.rings)
+	if len(s.fires) > 0 {
+		t.Errorf("%+v fired besides", <-s.fires)
 	}
 }
 
-// TestAlarmIsMovedWhileItRings lets an alarm become due during a call that moves it. It must not
-// ring for the old time.
-func TestAlarmIsMovedWhileItRings(t *testing.T) {
+// TestAlarmIsMovedWhileItIsDue lets an alarm become due during a call that moves it. It must not
+// fire for the old time.
+func TestAlarmIsMovedWhileItIsDue(t *testing.T) {
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), with(kind(s)))
 	later := time.Now().Add(time.Hour)
@@ -154,7 +154,7 @@ func TestAlarmIsMovedWhileItRings(t *testing.T) {
 		wait.Until(t, "the call is under way", func() bool { return g.waiting.Load() == 1 })
 		early := time.Now().Before(soon)
 		s.set(b, "other", soon.Add(time.Millisecond))
-		for r := s.rang(t); r.room != "other"; r = s.rang(t) {
+		for r := s.nextAlarm(t); r.room != "other"; r = s.nextAlarm(t) {
 			if early {
 				t.Errorf("%+v in the middle of a call", r)
 			}
@@ -163,8 +163,8 @@ func TestAlarmIsMovedWhileItRings(t *testing.T) {
 		if err := <-moved; err != nil {
 			t.Fatal(err)
 		}
-		if got := s.alarmOf(b, room); !got.Equal(later.Truncate(time.Millisecond)) || len(s.rings) > 0 {
-			t.Errorf("%d alarms rang, and one is set for %v, want %v", len(s.rings), got, later)
+		if got := s.alarmOf(b, room); !got.Equal(later.Truncate(time.Millisecond)) || len(s.fires) > 0 {
+			t.Errorf("%d alarms fired, and one is set for %v, want %v", len(s.fires), got, later)
 		}
 		if early { // otherwise the machine was too slow, and the test tries again
 			return
@@ -172,7 +172,7 @@ func TestAlarmIsMovedWhileItRings(t *testing.T) {
 	}
 }
 
-// TestAlarmSetsAnother checks alarms that set the next alarm when they ring.
+// TestAlarmSetsAnother checks alarms that set the next alarm when they fire.
 func TestAlarmSetsAnother(t *testing.T) {
 	n := 0
 	s := newSleeper(func(c *actors.Context, _ actors.AlarmInfo) error {
@@ -184,7 +184,7 @@ func TestAlarmSetsAnother(t *testing.T) {
 	b := open(t, memory(t, 10), all(with(kind(s)), idle(time.Millisecond)))
 	s.set(b, "a", time.Now())
 	for range 5 {
-		if r := s.rang(t); r.RetryCount != 0 {
+		if r := s.nextAlarm(t); r.RetryCount != 0 {
 			t.Errorf("%+v", r)
 		}
 	}

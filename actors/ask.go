@@ -24,12 +24,68 @@ const (
 )
 
 // Timeout returns how long an answer from a room of this kind may take: Kind.Limit for its code,
-// and ten seconds for the way. Use it as the timeout of a Call or Publish.
+// and ten seconds for the network. Use it as the timeout of a Call or Publish.
 func (s *System) Timeout(kind string) time.Duration {
 	if k := s.kinds[kind]; k != nil && kind != DefaultKind {
 		return k.Limit + roomTimeout
 	}
 	return roomTimeout
+}
+
+// Publish publishes a message. When it returns without an error, the message is stored as the
+// receipt says, and is being sent to all who listen. If the streams of this node are behind,
+// Publish returns later.
+//
+// After ErrUnknownOutcome, publish the message again with the same Idempotency-Key to be sure.
+// After any other error, such as a *Refusal, it has not been published.
+func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
+	switch {
+	case len(p.User) > MaxUserLen || p.User != "" && p.Client != "" || max(len(p.Publisher), len(p.Address)) > MaxUserLen:
+		return Receipt{}, ErrBadUser
+	case len(p.Body) > MaxBroadcast:
+		return Receipt{}, fmt.Errorf("%w: it is %d bytes long, and %d are allowed", ErrTooLarge, len(p.Body), MaxBroadcast)
+	case p.Event == "":
+		p.Event = DefaultEvent
+	}
+	answer, err := s.ask(ctx, &rpc.Request{Room: rpc.KeyOf(p.Room), Kind: &rpc.Request_Publish{Publish: &rpc.Publish{
+		Event: p.Event, Body: p.Body, Stamped: p.Stamped, Key: p.Key, Client: p.Client, User: p.User,
+		Source: p.Source, Offset: p.Offset, Publisher: p.Publisher, Address: p.Address,
+	}}})
+	if err != nil {
+		return Receipt{}, publicError(err)
+	}
+	s.hubs.Pace(ctx, p.Room)
+	r := answer.GetReceipt()
+	return Receipt{
+		ID: r.GetId().Position(), Data: r.GetData(), Answer: r.GetAnswer(), Dropped: r.GetDropped(), Duplicate: r.GetDuplicate(),
+		Durability: r.GetDurability(), Copies: int(r.GetCopies()), Of: int(r.GetOf()), Subscribers: int(r.GetSubscribers()),
+	}, nil
+}
+
+// Call has Fetch of a room answer a request. When it returns without an error, everything that the
+// room did is committed, whatever the status of the answer. Errors are those of Publish, ErrNoKind,
+// ErrNoFetch, ErrNotStarted, ErrFailed, ErrAnswerSize, ErrBadCall, and a *Refusal.
+func (s *System) Call(ctx context.Context, c Call) (Reply, error) {
+	m, err := c.message()
+	if err != nil {
+		return Reply{}, err
+	}
+	if err := s.CheckKind(c.Room.Kind); err != nil {
+		return Reply{}, err
+	}
+	answer, err := s.ask(ctx, &rpc.Request{Room: rpc.KeyOf(c.Room), Kind: &rpc.Request_Call{Call: m}})
+	if err != nil {
+		return Reply{}, publicError(err)
+	}
+	return replyOf(answer.GetReply()), nil
+}
+
+// publicError returns an error of package rpc as programs get it.
+func publicError(err error) error {
+	if no, ok := errors.AsType[*rpc.Refusal](err); ok {
+		return Refuse(int(no.Status), no.Reason, no.Message)
+	}
+	return err
 }
 
 // ask sends a request to a room and waits for the answer until ctx ends. In a cluster it sends it
@@ -48,7 +104,7 @@ func (s *System) ask(ctx context.Context, m *rpc.Request) (answer *rpc.Answer, e
 	if s.cluster == nil {
 		answer, err = s.askOnce(ctx, s.cfg.Node, room, m, nil, new(attempts))
 	} else {
-		nameRequest(m)
+		addRetryID(m)
 		answer, err = s.askOwners(ctx, room, m)
 	}
 	if err != nil && (m.GetPublish() != nil || m.GetCall() != nil) {
@@ -57,9 +113,9 @@ func (s *System) ask(ctx context.Context, m *rpc.Request) (answer *rpc.Answer, e
 	return answer, err
 }
 
-// nameRequest gives a request a random name. A room that gets the same name again does not do the
+// addRetryID gives a request a random id. A room that gets the same id again does not do the
 // request twice.
-func nameRequest(m *rpc.Request) {
+func addRetryID(m *rpc.Request) {
 	name := func(retry *[]byte) {
 		if len(*retry) == 0 {
 			*retry = make([]byte, 16)
@@ -82,7 +138,7 @@ func targeted(p *rpc.Publish) bool { return p.Client != "" || p.User != "" }
 // attempts are the times that one request was sent. Their answers are expected until the request
 // ends, because a late refusal shows that its attempt had no effect.
 type attempts struct {
-	open   atomic.Int32 // sent and not turned away, so they may have an effect
+	open   atomic.Int32 // sent and not refused, so they may have an effect
 	forget []func()
 }
 
@@ -92,9 +148,9 @@ func (a *attempts) end() {
 	}
 }
 
-// turnedAway reports whether an error means that the room did not take this attempt. Such an error
+// notAccepted reports whether an error means that the room did not take this attempt. Such an error
 // says nothing about other attempts of the same request.
-func turnedAway(err error) bool {
+func notAccepted(err error) bool {
 	return err != nil && slices.ContainsFunc([]error{ErrOverloaded, ErrNotStarted, ErrTorn, ErrUnavailable, rpc.ErrNotOwner},
 		func(away error) bool { return errors.Is(err, away) })
 }
@@ -102,7 +158,7 @@ func turnedAway(err error) bool {
 // askOwners sends a request until there is an answer that another try would not change.
 func (s *System) askOwners(ctx context.Context, room persistence.RoomKey, m *rpc.Request) (*rpc.Answer, error) {
 	began := time.Now()
-	once := m.GetPublish() != nil && targeted(m.GetPublish()) // it must not be repeated once it may have been heard
+	once := m.GetPublish() != nil && targeted(m.GetPublish()) // it must not be repeated once it may have arrived
 	last, unknown := ErrUnavailable, false
 	var tries attempts
 	defer tries.end()
@@ -126,7 +182,7 @@ func (s *System) askOwners(ctx context.Context, room persistence.RoomKey, m *rpc
 				last = &MissingKindError{Kind: room.Kind, Nodes: []string{owner}}
 			case errors.Is(err, ErrNoKind):
 				return nil, s.CheckKind(room.Kind)
-			case turnedAway(err) && tries.open.Load() > 0:
+			case notAccepted(err) && tries.open.Load() > 0:
 				return nil, ErrUnknownOutcome
 			default:
 				return answer, err
@@ -135,8 +191,8 @@ func (s *System) askOwners(ctx context.Context, room persistence.RoomKey, m *rpc
 		// Without a leader, no other node becomes the owner, so the caller gets an error soon. A longer
 		// timeout is meant for the room's code, not for a room that can't be reached.
 		waited := time.Since(began)
-		hopeless := !s.cfg.Cluster.Quorate() && waited > leaderlessLimit || !unknown && waited > roomTimeout
-		if hopeless || !sleepOr(ctx, changed, pause) {
+		giveUp := !s.cfg.Cluster.Quorate() && waited > leaderlessLimit || !unknown && waited > roomTimeout
+		if giveUp || !sleepOr(ctx, changed, pause) {
 			if unknown {
 				last = ErrUnknownOutcome
 			}
@@ -166,7 +222,7 @@ func (s *System) askOnce(
 ) (*rpc.Answer, error) {
 	answers := make(chan *rpc.Answer, 1)
 	forget, sent := s.send(owner, room, m, func(a *rpc.Answer) {
-		if a != nil && turnedAway(a.Err()) {
+		if a != nil && notAccepted(a.Err()) {
 			tries.open.Add(-1)
 		}
 		select {
@@ -230,101 +286,4 @@ func (s *System) read(ctx context.Context, m *rpc.Request) (*rpc.Answer, error) 
 		return nil, ErrUnavailable
 	}
 	return answer, err
-}
-
-// Create creates a room without a name. Its object id serves as the name, which nobody can guess.
-// When Create returns, the room is on disk, and Find finds it.
-func (s *System) Create(ctx context.Context, kind string) (persistence.RoomKey, error) {
-	if err := s.CheckKind(kind); err != nil {
-		return persistence.RoomKey{}, err
-	}
-	key := persistence.RoomKey{Kind: kind, Name: persistence.NewObjectID(kind)}
-	_, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(key), Kind: &rpc.Request_Create{Create: &rpc.CreateRoom{}}})
-	return key, err
-}
-
-// Find returns the room with this kind and object id. It is awake, or some node has a replica. If
-// there is none, the error is ErrNoObject. It is ErrUnavailable if a node that may have it did not
-// answer.
-func (s *System) Find(ctx context.Context, kind, id string) (persistence.RoomKey, error) {
-	key, found, err := s.rooms.Find(kind, id)
-	switch {
-	case err != nil:
-		return persistence.RoomKey{}, err
-	case found:
-		return key, nil
-	case s.cluster == nil:
-		return persistence.RoomKey{}, ErrNoObject
-	}
-	return s.findElsewhere(ctx, &rpc.Request{Kind: &rpc.Request_Find{Find: &rpc.FindRoom{Kind: kind, Id: id}}})
-}
-
-// findElsewhere asks all other nodes with replicas at once.
-func (s *System) findElsewhere(ctx context.Context, m *rpc.Request) (persistence.RoomKey, error) {
-	v := s.place.Current()
-	if v == nil {
-		return persistence.RoomKey{}, ErrUnavailable
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	answers := make(chan *rpc.Answer, len(v.Ring().Members()))
-	asked, all := 0, true
-	for _, member := range v.Ring().Members() {
-		if member.Name == s.cfg.Node {
-			continue
-		}
-		forget, sent := s.send(member.Name, persistence.RoomKey{}, m, func(a *rpc.Answer) { answers <- a })
-		if all = all && sent; sent {
-			asked++
-			defer forget()
-		}
-	}
-	for range asked {
-		select {
-		case answer := <-answers:
-			if key := answer.GetFound().GetRoom().Key(); key.Name != "" {
-				return key, nil
-			}
-			all = all && answer.GetFound() != nil
-		case <-ctx.Done():
-			all = false
-		}
-	}
-	if !all {
-		return persistence.RoomKey{}, fmt.Errorf("%w: not every node could be asked for the room", ErrUnavailable)
-	}
-	return persistence.RoomKey{}, ErrNoObject
-}
-
-// findHere answers another node that looks for a room.
-func (s *System) findHere(m *rpc.FindRoom) *rpc.Answer {
-	key, found, err := s.rooms.Find(m.Kind, m.Id)
-	if err != nil {
-		return rpc.Failed(err)
-	}
-	answer := new(rpc.FoundRoom)
-	if found {
-		answer.Room = rpc.KeyOf(key)
-	}
-	return &rpc.Answer{Kind: &rpc.Answer_Found{Found: answer}}
-}
-
-// reasonOf names the reason of an error, for metrics.
-func reasonOf(err error) string {
-	for _, known := range []struct {
-		reason string
-		err    error
-	}{
-		{"overloaded", ErrOverloaded}, {"unavailable", ErrUnavailable}, {"unknown_outcome", ErrUnknownOutcome},
-		{"key_conflict", ErrKeyConflict}, {"keys_exhausted", ErrKeysExhausted}, {"no_kind", ErrNoKind}, {"failed", ErrFailed},
-		{"not_started", ErrNotStarted}, {"torn", ErrTorn}, {"too_large", ErrTooLarge},
-	} {
-		if errors.Is(err, known.err) {
-			return known.reason
-		}
-	}
-	if errors.As(err, new(*rpc.Refusal)) {
-		return "behaviour"
-	}
-	return "other"
 }

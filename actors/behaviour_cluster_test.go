@@ -21,7 +21,7 @@ import (
 // types of answers and errors.
 func TestBehavioursAreReachedThroughAnyNode(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
 	const large = 128 << 10
 	noAct := actors.Refuse(http.StatusNotFound, "no_act", "Nobody said what to do.")
 	s.on("/count", counter{}.Fetch)
@@ -82,7 +82,7 @@ func TestBehavioursAreReachedThroughAnyNode(t *testing.T) {
 // TestPublisherAtAnyNode publishes to a room through a node that does not own it. The behaviour's
 // answer must come back, and again when the message is repeated through another node.
 func TestPublisherAtAnyNode(t *testing.T) {
-	f := newKindFleet(t, kind(new(doorman)), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(new(doorman)), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	publish := func(node, event string) (actors.Receipt, error) {
 		p := actors.Publication{Room: test(room), Event: event, Body: []byte(`{"n":1}`), Key: "key of " + event}
@@ -111,7 +111,7 @@ func TestPublisherAtAnyNode(t *testing.T) {
 // TestFindAtAnyNode creates rooms without names at each node, and finds them at all nodes.
 func TestFindAtAnyNode(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3", "n4")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3", "n4")
 	for at, b := range f.nodes {
 		room, err := b.create()
 		if err != nil {
@@ -137,9 +137,9 @@ func TestFindAtAnyNode(t *testing.T) {
 // are repeated with the same key, through random nodes. Each must be counted once, and always get
 // the same answer.
 func TestIncrementsSurviveTheirOwners(t *testing.T) {
-	f := newKindFleet(t, kind(counter{}), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	room := f.roomOf("n2")
-	fronts := []*bench{f.nodes["n1"], f.nodes["n3"]}
+	fronts := []*testNode{f.nodes["n1"], f.nodes["n3"]}
 	const callers, each = 4, 40
 	var seen [callers*each + 1]atomic.Bool
 	var done atomic.Int64
@@ -184,9 +184,9 @@ func TestIncrementsSurviveTheirOwners(t *testing.T) {
 // TestReadsSeeWhatWasAnswered reads a counter through several nodes while the room moves from owner
 // to owner. No answer may be lower than one that was given before the call.
 func TestReadsSeeWhatWasAnswered(t *testing.T) {
-	f := newKindFleet(t, kind(counter{}), "n1", "n2", "n3", "n4")
+	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3", "n4")
 	room := f.roomOf("n2")
-	fronts := []*bench{f.nodes["n1"], f.nodes["n3"]}
+	fronts := []*testNode{f.nodes["n1"], f.nodes["n3"]}
 	var answered atomic.Int64
 	stop := make(chan struct{})
 	var work sync.WaitGroup
@@ -237,7 +237,7 @@ func TestReadsSeeWhatWasAnswered(t *testing.T) {
 // of them.
 func TestLargeRoomMoves(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	const items, size, turns = 80, 128 << 10, 10
 	name := func(i int) string { return fmt.Sprintf("\xff%03d", i) }

@@ -124,7 +124,7 @@ func newTraces() *traces {
 }
 
 // none checks that everything had no effect in the room. The client of the stream is "me".
-func (b *traces) none(sys *bench, room string, s *stream) {
+func (b *traces) none(sys *testNode, room string, s *stream) {
 	sys.t.Helper()
 	b.do(sys, room, func(c *actors.Context) error {
 		wants(sys.t, c.Storage(), nil)
@@ -170,7 +170,7 @@ func TestFailures(t *testing.T) {
 				return tt.end()
 			})
 			if !sameError(err, tt.want) || strings.Contains(err.Error(), "secret") {
-				t.Errorf("the caller is told %v", err)
+				t.Errorf("the caller got %v", err)
 			}
 			behaviour.none(b, "a", s)
 		})
@@ -202,8 +202,8 @@ func TestRefuse(t *testing.T) {
 	}
 }
 
-// TestFailureIsOneRooms checks that panics in one room do not affect another one.
-func TestFailureIsOneRooms(t *testing.T) {
+// TestFailureAffectsOneRoom checks that panics in one room do not affect another one.
+func TestFailureAffectsOneRoom(t *testing.T) {
 	var s script
 	b := open(t, memory(t, 10), with(kind(&s)))
 	s.on("/panic", func(*actors.Context, http.ResponseWriter, *http.Request) error { panic("no") })

@@ -16,7 +16,7 @@ import (
 // it again while it catches up. It must copy each room that has changed, and no other room.
 func TestRestartedNodeCopiesWhatChanged(t *testing.T) {
 	const rooms = 200
-	f := newKindFleet(t, kind(counter{}), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	change := func(from, to int) {
 		t.Helper()
 		var work sync.WaitGroup

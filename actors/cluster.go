@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,8 +35,8 @@ type clustered struct {
 
 	stop    chan struct{}
 	work    sync.WaitGroup
-	applied atomic.Uint64 // version of the newest ring that all parts of the node go by
-	changed chan struct{} // gets a token after there are other rings
+	applied atomic.Uint64 // version of the newest ring that all parts of the node use
+	changed chan struct{} // gets a token when the rings have changed
 
 	mu      sync.Mutex
 	current context.Context    // guarded by mu; ends when the rings that it belongs to are replaced
@@ -52,7 +51,7 @@ func (s *System) openCluster(rooms *room.Config) error {
 	s.cluster = c
 	var err error
 	c.peers, err = peers.Open(peers.Config{
-		Node: cfg.Node, Members: cfg.Cluster, View: s.place.Current, Kinds: s.kindsToTell(), Remote: *cfg.Remote,
+		Node: cfg.Node, Members: cfg.Cluster, View: s.place.Current, Kinds: s.announcedKinds(), Remote: *cfg.Remote,
 		Request: func(room persistence.RoomKey, m *rpc.Request, answer func(*rpc.Answer)) {
 			if find := m.GetFind(); find != nil { // this one is for the node
 				answer(s.findHere(find))
@@ -61,7 +60,7 @@ func (s *System) openCluster(rooms *room.Config) error {
 			}
 		},
 		ToRoom:    func(room persistence.RoomKey, m any) { s.rooms.FromHub(room, m) },
-		ToHub:     func(owner string, room persistence.RoomKey, m any) { s.hubs.Take(owner, room, m) },
+		ToHub:     func(owner string, room persistence.RoomKey, m any) { s.hubs.Receive(owner, room, m) },
 		OwnerLost: func(owner string) { s.hubs.LinkLost(owner) }, Moved: c.moved,
 		Logger: s.log, Metrics: s.metrics.peers,
 	}, cfg.Registerer)
@@ -94,7 +93,7 @@ func (s *System) openCluster(rooms *room.Config) error {
 func (c *clustered) join() {
 	c.peers.Serve(c.replicas.Receive)
 	c.work.Go(c.follow)
-	c.work.Go(c.greet)
+	c.work.Go(c.sendHeartbeats)
 	c.handover.Open()
 }
 
@@ -143,8 +142,8 @@ func (c *clustered) apply(v *cluster.View) {
 	c.current, c.end = context.WithCancel(context.Background())
 	s.place.Set(v)
 	c.mu.Unlock()
-	// Replicas first: from here on nothing is accepted that the ring no longer provides for. Then
-	// whoever listens looks for the new owners.
+	// The replicas change first, so that they refuse writes of old owners. Then the hubs look for
+	// the new owners.
 	c.replicas.Reconfigure()
 	c.applied.Store(v.Ring().Version())
 	s.rooms.RingChanged()
@@ -158,21 +157,21 @@ func (c *clustered) apply(v *cluster.View) {
 // roomLostAfter is how long streams wait for a room that can't be reached before they are closed.
 const roomLostAfter = 10 * time.Second
 
-// greet tells other nodes that this one is alive, and closes streams whose rooms can't be reached.
-func (c *clustered) greet() {
+// sendHeartbeats tells other nodes that this one is alive, and closes streams whose rooms can't be reached.
+func (c *clustered) sendHeartbeats() {
 	kinds := kindReport{log: c.reportKind, last: map[string]time.Time{}}
 	unconnected := map[string]int{}
 	for n := 0; ; n++ {
-		c.peers.Greet()
-		if n%int(time.Second/peers.ContactEvery) == 0 { // a look at every hub
+		c.peers.SendHeartbeats()
+		if n%int(time.Second/peers.HeartbeatInterval) == 0 { // once a second, because it visits every hub
 			unconnected = c.reportUnconnected(unconnected)
-			kinds.look(time.Now(), c.peers.MissingKinds())
+			kinds.update(time.Now(), c.peers.MissingKinds())
 			c.system.hubs.CloseUnreachable(roomLostAfter)
 		}
 		select {
 		case <-c.stop:
 			return
-		case <-tick.Next(peers.ContactEvery):
+		case <-tick.Next(peers.HeartbeatInterval):
 		}
 	}
 }
@@ -183,9 +182,9 @@ const connectWithin = 5
 // reportUnconnected logs nodes that are there but have no connection to this one. Before says for
 // how many checks that has been so, and so does the result. It is called once a second.
 func (c *clustered) reportUnconnected(before map[string]int) map[string]int {
-	ways, now := c.peers.Ways(), map[string]int{}
+	routes, now := c.peers.Routes(), map[string]int{}
 	for _, m := range c.members.Members() {
-		problem := problemOf(m, ways)
+		problem := problemOf(m, routes)
 		if problem == "" || m.Trouble != "" || m.Unheard {
 			continue
 		}
@@ -218,7 +217,7 @@ func (c *clustered) moved(from string, m *rpc.ToReplica) {
 	case *rpc.ToReplica_Pulled:
 		c.handover.Pulled(from, k.Pulled)
 	default:
-		c.peers.Misunderstood(from, rpc.ErrUnknown)
+		c.peers.ReportUndecoded(from, rpc.ErrUnknown)
 	}
 }
 
@@ -234,87 +233,4 @@ func (c *clustered) confirmOwned(ctx context.Context, key persistence.RoomKey) b
 	case <-ctx.Done():
 		return false
 	}
-}
-
-// Members describes the newest ring and all nodes.
-func (s *System) Members() RingInfo {
-	v := s.place.Current()
-	if s.cluster == nil {
-		info := RingInfo{Version: v.Ring().Version(), Leader: s.cfg.Node, Rings: 1, Quorate: true, Handover: HandoverInfo{Done: true}}
-		for _, m := range v.Ring().Members() {
-			info.Members = append(info.Members, MemberInfo{
-				Name: m.Name, Address: m.Address, Roles: roleNames(m.Roles), State: "alive", Self: m.Name == s.cfg.Node, Handover: true,
-			})
-		}
-		return info
-	}
-	info := RingInfo{Quorate: s.cfg.Cluster.Quorate(), Handover: HandoverInfo(s.cluster.handover.Progress())}
-	if v != nil {
-		info.Version, info.Leader, info.Cluster, info.Rings = v.Ring().Version(), v.Leader, v.Cluster, len(v.Rings)
-	}
-	if c, ok := s.cfg.Cluster.(interface{ Waiting() string }); ok {
-		info.Waiting = c.Waiting()
-	}
-	ways, missing := s.cluster.peers.Ways(), s.cluster.peers.MissingKinds()
-	for _, m := range s.cfg.Cluster.Members() {
-		info.Members = append(info.Members, MemberInfo{
-			Name: m.Name, Address: m.Address, Roles: roleNames(m.Roles), State: m.State, Self: m.Self,
-			HTTP: m.HTTP, Leader: m.Leader, Voter: m.Voter, Life: m.Life,
-			Handover: m.Handover || info.Rings == 1, // nothing older is left to hand over
-			Problem:  cmp.Or(problemOf(m, ways), kindProblem(m.Name, missing)),
-		})
-	}
-	return info
-}
-
-func roleNames(roles []cluster.Role) []string {
-	var names []string
-	for _, r := range roles {
-		names = append(names, string(r))
-	}
-	return names
-}
-
-// problemOf says what is wrong with a node that is there, as other nodes see it.
-func problemOf(m cluster.MemberStatus, ways map[string]string) string {
-	way, known := ways[m.Name]
-	switch {
-	case m.Trouble != "":
-		return m.Trouble
-	case m.Unheard:
-		return "not connected with this node at the port of the agreement, one below that of " + m.Address
-	case m.Self || !known || way == m.Name || !m.Here:
-		return ""
-	case way == "":
-		return "not connected with this node at the port for rooms, " + m.Address
-	}
-	return "not connected with this node at the port for rooms, " + m.Address + "; messages go by way of " + way
-}
-
-// ClusterAddress returns the address at which other nodes reach the rooms of this one, as
-// host:port. It is empty if the node is alone.
-func (s *System) ClusterAddress() string {
-	if s.cluster == nil {
-		return ""
-	}
-	return s.cluster.peers.Address()
-}
-
-// Connected reports whether this node can reach the rooms of any other node, if there are others.
-// Otherwise it can't commit anything.
-func (s *System) Connected() bool {
-	if s.cluster == nil || s.place.Current() == nil {
-		return true
-	}
-	others := 0
-	for _, m := range s.cfg.Cluster.Members() {
-		if m.Self || !m.Here || !slices.Contains(m.Roles, cluster.RoleRoom) {
-			continue
-		}
-		if s.cluster.peers.Reachable(m.Name) {
-			return true
-		}
-		others++
-	}
-	return others == 0
 }

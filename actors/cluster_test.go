@@ -18,25 +18,25 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// fleet is a cluster of systems in one process.
-type fleet struct {
+// testCluster is a cluster of systems in one process.
+type testCluster struct {
 	*clustertest.Net
 	t      *testing.T
 	stores map[string]persistence.Store
-	nodes  map[string]*bench // the running ones
+	nodes  map[string]*testNode // the running ones
 	change func(*actors.Config)
 }
 
-// newFleet starts a system at each of the nodes, and waits until all are in the ring.
-func newFleet(t *testing.T, names ...string) *fleet {
-	return newFleetOf(t, func(*actors.Config) {}, names...)
+// newCluster starts a system at each of the nodes, and waits until all are in the ring.
+func newCluster(t *testing.T, names ...string) *testCluster {
+	return newClusterOf(t, func(*actors.Config) {}, names...)
 }
 
-// newFleetOf is like newFleet, but changes the configuration of all nodes.
-func newFleetOf(t *testing.T, change func(*actors.Config), names ...string) *fleet {
-	f := &fleet{
+// newClusterOf is like newCluster, but changes the configuration of all nodes.
+func newClusterOf(t *testing.T, change func(*actors.Config), names ...string) *testCluster {
+	f := &testCluster{
 		Net: clustertest.New(t, nil, names...), t: t, change: change,
-		stores: make(map[string]persistence.Store), nodes: make(map[string]*bench),
+		stores: make(map[string]persistence.Store), nodes: make(map[string]*testNode),
 	}
 	f.start(names...)
 	f.Ring(names...)
@@ -44,14 +44,14 @@ func newFleetOf(t *testing.T, change func(*actors.Config), names ...string) *fle
 }
 
 // start starts nodes with what is in their stores.
-func (f *fleet) start(names ...string) {
+func (f *testCluster) start(names ...string) {
 	f.t.Helper()
 	f.join(names...)
 	f.serve(names...)
 }
 
 // join starts only the part of the nodes that agrees on the ring.
-func (f *fleet) join(names ...string) {
+func (f *testCluster) join(names ...string) {
 	f.t.Helper()
 	for _, name := range names {
 		if f.stores[name] == nil {
@@ -63,7 +63,7 @@ func (f *fleet) join(names ...string) {
 }
 
 // serve starts the systems of nodes that have joined.
-func (f *fleet) serve(names ...string) {
+func (f *testCluster) serve(names ...string) {
 	f.t.Helper()
 	for _, name := range names {
 		node := f.Node(name)
@@ -82,7 +82,7 @@ func (f *fleet) serve(names ...string) {
 }
 
 // kill ends a node without telling the others.
-func (f *fleet) kill(name string) {
+func (f *testCluster) kill(name string) {
 	f.t.Helper()
 	b := f.nodes[name]
 	delete(f.nodes, name)
@@ -93,7 +93,7 @@ func (f *fleet) kill(name string) {
 }
 
 // roomOf returns the name of a room that the node owns.
-func (f *fleet) roomOf(owner string) string {
+func (f *testCluster) roomOf(owner string) string {
 	f.t.Helper()
 	ring := f.Node(owner).View().Ring()
 	for i := range 1000 {
@@ -131,7 +131,7 @@ func (s *stream) messages(first, last int) {
 }
 
 func TestRoomsAreReachedThroughAnyNode(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	for owner := range f.nodes {
 		room := f.roomOf(owner)
 		var streams []*stream
@@ -158,7 +158,7 @@ func TestRoomsAreReachedThroughAnyNode(t *testing.T) {
 			}
 			h, err := b.History(ctx(t), key(room))
 			if err != nil || len(h) != 10 || h[9].Seq != uint64(n) {
-				t.Errorf("%s recalls %d messages, %v", name, len(h), err)
+				t.Errorf("%s remembers %d messages, %v", name, len(h), err)
 			}
 		}
 	}
@@ -167,7 +167,7 @@ func TestRoomsAreReachedThroughAnyNode(t *testing.T) {
 // TestOwnerDies kills the owner of a room while clients publish through other nodes. No message may
 // be refused, and the streams at these nodes must neither end nor miss a message.
 func TestOwnerDies(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	const victim = "n2"
 	room := f.roomOf(victim)
 	streams := map[string]*stream{}
@@ -177,7 +177,7 @@ func TestOwnerDies(t *testing.T) {
 	const total = 300
 	var published atomic.Int64
 	var work sync.WaitGroup
-	publishers := []*bench{f.nodes["n1"], f.nodes["n3"]}
+	publishers := []*testNode{f.nodes["n1"], f.nodes["n3"]}
 	work.Go(func() {
 		for n := 1; n <= total; n++ {
 			publishers[n%2].publish(room, n)
@@ -197,7 +197,7 @@ func TestOwnerDies(t *testing.T) {
 }
 
 func TestKeysSurviveTheirOwner(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	p := actors.Publication{Room: key(room), Body: []byte(`{"n":1}`), Key: "k"}
 	first, err := f.nodes["n1"].Publish(ctx(t), p)
@@ -218,7 +218,7 @@ func TestKeysSurviveTheirOwner(t *testing.T) {
 // TestListenersAreCountedEverywhere opens and closes streams at several nodes, one of which dies,
 // and checks how many the room has.
 func TestListenersAreCountedEverywhere(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n1")
 	count := func(want int) {
 		t.Helper()
@@ -249,7 +249,7 @@ func TestListenersAreCountedEverywhere(t *testing.T) {
 
 // TestLeaving lets a node leave the cluster while clients publish and listen there.
 func TestLeaving(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	s := f.nodes["n2"].connect(on(room)).greeted()
 	f.nodes["n2"].publishAll(room, 1, 20)
@@ -281,7 +281,7 @@ func TestLeaving(t *testing.T) {
 // TestRoomsFollowTheRing adds a fourth node. Each node must then have the replicas that the ring
 // gives to it, and no others.
 func TestRoomsFollowTheRing(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	var rooms []string
 	for i := range 60 {
 		rooms = append(rooms, fmt.Sprintf("room-%d", i))
@@ -314,7 +314,7 @@ func TestRoomsFollowTheRing(t *testing.T) {
 // TestResumeAtAnotherNode connects again and again at a node that may not know the last event id
 // yet.
 func TestResumeAtAnotherNode(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	f.nodes["n3"].connect(on(room)).greeted() // so that the node has a hub for the room
 	for n := range 100 {

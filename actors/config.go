@@ -87,21 +87,21 @@ func (c Config) Validate() error {
 // inspect is Validate, and completes c.Kinds.
 func (c *Config) inspect() error {
 	var errs []error
-	check := func(ok bool, complaint string) {
+	check := func(ok bool, problem string) {
 		if !ok {
-			errs = append(errs, fmt.Errorf("actors: %s", complaint))
+			errs = append(errs, fmt.Errorf("actors: %s", problem))
 		}
 	}
 	check(c.Node != "", "Node is required")
 	check((c.Ring != nil) != (c.Cluster != nil), "either Ring or Cluster is required")
-	check(c.Cluster == nil || c.Remote != nil && c.Incarnation != 0, "Cluster wants Remote and Incarnation")
+	check(c.Cluster == nil || c.Remote != nil && c.Incarnation != 0, "Cluster needs Remote and Incarnation")
 	check(c.Store != nil && c.Committer != nil, "Store and Committer are required")
 	check(c.Logger != nil, "Logger is required")
 	kinds := []string{DurabilityFsync, DurabilityMemory}
 	if c.Cluster != nil {
 		kinds = []string{DurabilityQuorumFsync, DurabilityQuorumMemory}
 	}
-	check(slices.Contains(kinds, c.Durability), "Durability is none of "+strings.Join(kinds, ", "))
+	check(slices.Contains(kinds, c.Durability), "Durability must be one of "+strings.Join(kinds, ", "))
 	check(c.History >= 1 && c.History <= 1000, "History must be 1 to 1000")
 	check(c.Update >= 0, "Update must not be negative")
 	check(c.Heartbeat > 0, "Heartbeat must be positive")

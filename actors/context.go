@@ -190,7 +190,7 @@ func (c *Context) Listeners() int { return c.turn.Listeners() }
 func (c *Context) Subscribers() []Subscriber {
 	var list []Subscriber
 	for _, s := range c.turn.Subscribers() {
-		list = append(list, toldOf(&s))
+		list = append(list, subscriberWithData(&s))
 	}
 	return list
 }

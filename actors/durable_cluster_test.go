@@ -17,7 +17,7 @@ import (
 // reads it from all offsets, while each node in turn is killed and replaced by an empty one.
 func TestLongStreamOutlivesItsNodes(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
-	f := newFleetOf(t, func(c *actors.Config) { c.Kinds = []actors.Kind{durable.Limits{PartBytes: 4 << 10}.Kind()} }, names...)
+	f := newClusterOf(t, func(c *actors.Config) { c.Kinds = []actors.Kind{durable.Limits{PartBytes: 4 << 10}.Kind()} }, names...)
 	s := &longStream{f: f, random: rand.New(rand.NewPCG(3, 4)), offsets: map[string]int{durable.Start: 0}}
 	s.send(http.MethodPut, nil)
 	for _, name := range names {
@@ -36,9 +36,9 @@ func TestLongStreamOutlivesItsNodes(t *testing.T) {
 	s.check()
 }
 
-// longStream is a stream that the nodes of a fleet have.
+// longStream is a stream that the nodes of a cluster have.
 type longStream struct {
-	f       *fleet
+	f       *testCluster
 	random  *rand.Rand
 	data    []byte         // what was appended
 	offsets map[string]int // where each offset is in data
@@ -63,7 +63,7 @@ func (s *longStream) send(method string, body []byte) actors.Reply {
 }
 
 // node returns one of the running nodes.
-func (s *longStream) node() *bench {
+func (s *longStream) node() *testNode {
 	running := s.f.Running()
 	return s.f.nodes[running[s.random.IntN(len(running))]]
 }

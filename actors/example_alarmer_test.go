@@ -10,7 +10,7 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// auction accepts bids until its alarm rings. The room may have moved to another node by then.
+// auction accepts bids until its alarm fires. The room may have moved to another node by then.
 type auction struct{}
 
 // Fetch implements actors.Fetcher.

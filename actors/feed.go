@@ -108,13 +108,13 @@ func (s *feedStream) started(st *fanout.Stream) {
 	}
 }
 
-// close ends the stream. If its client has to come back, it is told to do so after a time of its own.
+// close ends the stream. If its client has to come back, it is told to do so after a random delay.
 func (s *feedStream) close(r fanout.Reason) {
-	var farewell []byte
+	var lastEvent []byte
 	if r == fanout.ReasonLost {
-		farewell = hub.Farewell()
+		lastEvent = hub.ReconnectHint()
 	}
-	s.stream.Close(farewell, r)
+	s.stream.Close(lastEvent, r)
 }
 
 // StreamClosed implements fanout.Owner.

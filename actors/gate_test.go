@@ -66,7 +66,7 @@ func TestNothingLeavesARoomBeforeTheCommit(t *testing.T) {
 		e := s.next()
 		got[e.Name+" "+e.ID]++
 	}
-	wait.Until(t, "the alarm rings and both calls are made", func() bool { return behaviour.seen.Load() == 3 })
+	wait.Until(t, "the alarm fires and both calls are made", func() bool { return behaviour.seen.Load() == 3 })
 	h, err := b.History(ctx(t), test("a"))
 	if err != nil || len(h) != 2 || h[0].Event != "trace" || h[1].Event != "third" {
 		t.Fatalf("history %+v, %v", h, err)
@@ -78,7 +78,7 @@ func TestNothingLeavesARoomBeforeTheCommit(t *testing.T) {
 }
 
 // nothingShows checks that a room looks as if nothing had happened in it.
-func nothingShows(b *bench, room string) {
+func nothingShows(b *testNode, room string) {
 	b.t.Helper()
 	if h, err := b.History(ctx(b.t), test(room)); err != nil || len(h) != 0 {
 		b.t.Errorf("history %v, %v before the commit", h, err)

@@ -17,8 +17,8 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// bench is a system with a store and real connections.
-type bench struct {
+// testNode is a system with a store and real connections.
+type testNode struct {
 	*actors.System
 	t         testing.TB
 	store     persistence.Store
@@ -27,7 +27,7 @@ type bench struct {
 }
 
 // open starts a system with this store. It is closed when the test ends.
-func open(t testing.TB, store persistence.Store, change func(*actors.Config)) *bench {
+func open(t testing.TB, store persistence.Store, change func(*actors.Config)) *testNode {
 	t.Helper()
 	committer, err := persistence.OpenCommitter(store, persistence.CommitterConfig{})
 	if err != nil {
@@ -50,12 +50,12 @@ func open(t testing.TB, store persistence.Store, change func(*actors.Config)) *b
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{System: sys, t: t, store: store, committer: committer, listener: ln}
+	b := &testNode{System: sys, t: t, store: store, committer: committer, listener: ln}
 	t.Cleanup(b.close)
 	return b
 }
 
-func (b *bench) close() {
+func (b *testNode) close() {
 	b.listener.Close()
 	_ = b.committer.Close()
 	b.System.Close()
@@ -81,7 +81,7 @@ func ctx(t testing.TB) context.Context {
 }
 
 // publish publishes {"n":n} to a room.
-func (b *bench) publish(room string, n int) actors.Receipt {
+func (b *testNode) publish(room string, n int) actors.Receipt {
 	b.t.Helper()
 	r, err := b.Publish(ctx(b.t), actors.Publication{Room: key(room), Body: fmt.Appendf(nil, `{"n":%d}`, n)})
 	if err != nil {
@@ -99,7 +99,7 @@ type stream struct {
 }
 
 // connect opens a stream over a real TCP connection.
-func (b *bench) connect(req actors.SubscribeRequest) *stream {
+func (b *testNode) connect(req actors.SubscribeRequest) *stream {
 	b.t.Helper()
 	sub, err := b.Subscribe(ctx(b.t), req)
 	if err != nil {

@@ -14,14 +14,14 @@ import (
 // only at their own timeout.
 func TestHeldAnswerIsLost(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(h *holder, f *kindFleet, room string){
-		"too long": func(*holder, *kindFleet, string) {},
-		"activation ends": func(h *holder, f *kindFleet, room string) {
+	for name, end := range map[string]func(h *holder, f *kindCluster, room string){
+		"too long": func(*holder, *kindCluster, string) {},
+		"activation ends": func(h *holder, f *kindCluster, room string) {
 			if err := h.turn(f.nodes["n2"], room, func(*actors.Context) error { panic("no") }); !errors.Is(err, actors.ErrFailed) {
 				t.Errorf("the call that panics: %v", err)
 			}
 		},
-		"owner dies": func(_ *holder, f *kindFleet, _ string) { f.kill("n2") },
+		"owner dies": func(_ *holder, f *kindCluster, _ string) { f.kill("n2") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -30,23 +30,23 @@ func TestHeldAnswerIsLost(t *testing.T) {
 			if name == "too long" {
 				k.Limit = time.Second
 			}
-			f := &kindFleet{kind: k, fleet: newFleetOf(t, all(with(k), idle(100*time.Millisecond)), "n1", "n2", "n3")}
+			f := &kindCluster{kind: k, testCluster: newClusterOf(t, all(with(k), idle(100*time.Millisecond)), "n1", "n2", "n3")}
 			room := f.roomOf("n2")
-			told := make(chan error)
+			result := make(chan error)
 			for _, key := range []string{"", "k"} {
 				go func() {
 					call := post(room, "/hold")
 					call.Key = key
 					_, err := f.nodes["n1"].Call(within(t, wait.Timeout), call)
-					told <- err
+					result <- err
 				}()
 			}
 			h.held(f.nodes["n3"], room, 2)
 			held := time.Now()
 			end(h, f, room)
 			for range 2 {
-				if err := <-told; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(held) > wait.Timeout/2 {
-					t.Errorf("told %v after %v", err, time.Since(held))
+				if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(held) > wait.Timeout/2 {
+					t.Errorf("got %v after %v", err, time.Since(held))
 				}
 			}
 			h.held(f.nodes["n3"], room, 2) // no call was repeated

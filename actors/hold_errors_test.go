@@ -47,13 +47,13 @@ func TestHoldErrors(t *testing.T) {
 	}
 	_, err := b.ask("a", "/fail")
 	wantErr("a call that holds and fails", err, actors.Refuse(http.StatusTeapot, "no", "No."))
-	told := make(chan actors.Reply, 1)
+	result := make(chan actors.Reply, 1)
 	go func() {
 		r, err := b.ask("a", "/hold")
 		if err != nil {
 			t.Error(err)
 		}
-		told <- r
+		result <- r
 	}()
 	wait.Until(t, "a call is held", func() bool {
 		n := 0
@@ -68,8 +68,8 @@ func TestHoldErrors(t *testing.T) {
 		wantErr("answer twice at once", c.Answer(kept), actors.ErrNotHeld)
 		return nil
 	})
-	if r := <-told; r.Status != http.StatusOK || len(r.Body) != 0 {
-		t.Errorf("told %+v", r)
+	if r := <-result; r.Status != http.StatusOK || len(r.Body) != 0 {
+		t.Errorf("got %+v", r)
 	}
 	s.do(b, "a", func(c *actors.Context) error {
 		wantErr("answer again", c.Answer(kept), actors.ErrNotHeld)

@@ -57,7 +57,7 @@ func counted(c *actors.Context) error {
 }
 
 // held waits until n calls whose answers are held back are committed.
-func (h *holder) held(b *bench, room string, n int) {
+func (h *holder) held(b *testNode, room string, n int) {
 	b.t.Helper()
 	wait.Until(b.t, fmt.Sprintf("%d calls are held", n), func() bool {
 		var got int
@@ -213,9 +213,9 @@ func TestHoldUnderAKey(t *testing.T) {
 // call has taken too long, or when the room ends.
 func TestHoldIsGivenUp(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*holder, *bench){
-		"too long": func(*holder, *bench) {},
-		"activation ends": func(h *holder, b *bench) {
+	for name, end := range map[string]func(*holder, *testNode){
+		"too long": func(*holder, *testNode) {},
+		"activation ends": func(h *holder, b *testNode) {
 			h.held(b, "a", 1)
 			if err := h.turn(b, "a", func(*actors.Context) error { panic("no") }); !errors.Is(err, actors.ErrFailed) {
 				t.Errorf("the call that panics: %v", err)
@@ -227,15 +227,15 @@ func TestHoldIsGivenUp(t *testing.T) {
 			k := kind(h)
 			k.Limit = time.Second
 			b := open(t, memory(t, 10), all(with(k), idle(time.Hour)))
-			told := make(chan error, 1)
+			result := make(chan error, 1)
 			go func() {
 				_, err := b.Call(within(t, 10*time.Second), post("a", "/hold"))
-				told <- err
+				result <- err
 			}()
 			began := time.Now()
 			end(h, b)
-			if err := <-told; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(began) > 8*time.Second {
-				t.Errorf("told %v after %v", err, time.Since(began))
+			if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(began) > 8*time.Second {
+				t.Errorf("got %v after %v", err, time.Since(began))
 			}
 			if _, err := b.ask("a", "/give?late"); err != nil && !errors.Is(err, actors.ErrFailed) {
 				t.Errorf("answered too late: %v", err)

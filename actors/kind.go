@@ -78,9 +78,9 @@ func (k Kind) withDefaults() Kind {
 // validate returns everything that is wrong with the kind. It sets k.behaviour.
 func (k *Kind) validate() error {
 	var errs []error
-	check := func(ok bool, complaint string) {
+	check := func(ok bool, problem string) {
 		if !ok {
-			errs = append(errs, fmt.Errorf("kind %q: %s", k.Name, complaint))
+			errs = append(errs, fmt.Errorf("kind %q: %s", k.Name, problem))
 		}
 	}
 	check(ParseKind(k.Name) == nil, fmt.Sprintf("the name is not 1 to %d letters of room names", MaxKindLen))

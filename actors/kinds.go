@@ -61,15 +61,15 @@ func Histories(kinds []Kind) persistence.Histories {
 	return histories
 }
 
-// maxKindsTold is how many kinds a node tells other nodes about.
-const maxKindsTold = 256
+// maxAnnouncedKinds is how many kinds a node tells other nodes about.
+const maxAnnouncedKinds = 256
 
-// kindsToTell returns the names of the kinds that other nodes are told about, or nil if there are
+// announcedKinds returns the names of the kinds that other nodes are told about, or nil if there are
 // too many.
-func (s *System) kindsToTell() []string {
+func (s *System) announcedKinds() []string {
 	names := slices.Sorted(maps.Keys(s.kinds))
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, builtIn) })
-	if len(names) > maxKindsTold {
+	if len(names) > maxAnnouncedKinds {
 		return nil
 	}
 	return names
@@ -138,8 +138,8 @@ type kindReport struct {
 // missingKindEvery is the time between two log lines about the same kind.
 const missingKindEvery = time.Minute
 
-// look logs what is new, and what has not been logged for a while.
-func (r *kindReport) look(now time.Time, missing map[string][]string) {
+// update logs what is new, and what has not been logged for a while.
+func (r *kindReport) update(now time.Time, missing map[string][]string) {
 	for _, kind := range slices.Sorted(maps.Keys(missing)) {
 		if at, known := r.last[kind]; !known || now.Sub(at) >= missingKindEvery {
 			r.last[kind] = now

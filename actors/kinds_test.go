@@ -72,7 +72,7 @@ func (s *script) on(path string, act fetcher) {
 }
 
 // turn runs do as one call of a room of the test kind, and returns the error that the caller gets.
-func (s *script) turn(b *bench, room string, do func(*actors.Context) error) error {
+func (s *script) turn(b *testNode, room string, do func(*actors.Context) error) error {
 	b.t.Helper()
 	s.mu.Lock()
 	s.count++
@@ -84,7 +84,7 @@ func (s *script) turn(b *bench, room string, do func(*actors.Context) error) err
 }
 
 // do is like turn, but an error ends the test.
-func (s *script) do(b *bench, room string, do func(*actors.Context) error) {
+func (s *script) do(b *testNode, room string, do func(*actors.Context) error) {
 	b.t.Helper()
 	if err := s.turn(b, room, do); err != nil {
 		b.t.Fatalf("turn of room %s: %v", room, err)
@@ -115,7 +115,7 @@ func post(room, target string) actors.Call {
 }
 
 // ask sends a POST to a room of the test kind.
-func (b *bench) ask(room, target string) (actors.Reply, error) {
+func (b *testNode) ask(room, target string) (actors.Reply, error) {
 	b.t.Helper()
 	return b.Call(ctx(b.t), post(room, target))
 }
@@ -128,7 +128,7 @@ func within(t testing.TB, d time.Duration) context.Context {
 }
 
 // sleeps waits until no room is awake.
-func (b *bench) sleeps() {
+func (b *testNode) sleeps() {
 	b.t.Helper()
 	wait.Until(b.t, "all rooms sleep", func() bool { return b.Stats().Rooms == 0 })
 }

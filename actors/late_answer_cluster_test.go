@@ -17,7 +17,7 @@ import (
 // the restart.
 func TestLateAnswerAfterARestart(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
 	rooms := f.rooms("n2", 2)
 	private, public := newGate(), newGate()
 	answer := func(g *gate, text string) fetcher {
@@ -58,13 +58,13 @@ func TestLateAnswerAfterARestart(t *testing.T) {
 	after.Wait()
 }
 
-// TestRepetitionIsTurnedAway lets a room start so slowly that a node repeats its request. The
+// TestRetryIsRefused lets a room start so slowly that a node repeats its request. The
 // repetition finds the mailbox full. The caller must not be told that its message was refused,
 // because the first attempt is in this mailbox.
-func TestRepetitionIsTurnedAway(t *testing.T) {
+func TestRetryIsRefused(t *testing.T) {
 	start := newGate()
 	slow := kind(starter(func(*actors.Context) error { return start.pass() }))
-	f := &kindFleet{kind: slow, fleet: newFleetOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), "n1", "n2", "n3")}
+	f := &kindCluster{kind: slow, testCluster: newClusterOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), "n1", "n2", "n3")}
 	room, front := test(f.roomOf("n2")), f.nodes["n1"]
 	var err error
 	wait.Until(t, "the room has got the message", func() bool {

@@ -10,7 +10,8 @@ import (
 // still copy them. They continue with the messages that they have. When the node comes back later,
 // its additional messages no longer count, so no id is used for two messages.
 func TestLastHolderComesBackLate(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n1")
 	said := make(map[string]int) // the number of the message with each id
 	ids := make(map[int]string)

@@ -19,7 +19,7 @@ func TestManualHasSignatures(t *testing.T) {
 	}
 	manual := read("README.md")
 	exported := regexp.MustCompile(`(?m)^func (?:\(\w+ \*[A-Z]\w*\) )?([A-Z].*?) \{`)
-	for _, file := range []string{"context.go", "storage.go", "stub.go", "work.go", "handler.go", "roomfor.go", "actorstest/actorstest.go"} {
+	for _, file := range []string{"context.go", "storage.go", "stub.go", "work.go", "handler.go", "names.go", "actorstest/actorstest.go"} {
 		for _, found := range exported.FindAllStringSubmatch(read(file), -1) {
 			signature := found[1]
 			if signature != "Value(key any) any" && !strings.Contains(manual, "`"+signature+"`") { // every context.Context has Value

@@ -1,6 +1,11 @@
 package actors
 
-import "github.com/parlor-sse/parlor/cluster"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/parlor-sse/parlor/cluster"
+)
 
 // Membership is what rooms need to know about the cluster, and what they report to it. A
 // *cluster.Cluster implements it. The methods don't block.
@@ -22,4 +27,87 @@ type Membership interface {
 	Suspect(node string)
 	// Members describes all nodes.
 	Members() []cluster.MemberStatus
+}
+
+// Members describes the newest ring and all nodes.
+func (s *System) Members() RingInfo {
+	v := s.place.Current()
+	if s.cluster == nil {
+		info := RingInfo{Version: v.Ring().Version(), Leader: s.cfg.Node, Rings: 1, Quorate: true, Handover: HandoverInfo{Done: true}}
+		for _, m := range v.Ring().Members() {
+			info.Members = append(info.Members, MemberInfo{
+				Name: m.Name, Address: m.Address, Roles: roleNames(m.Roles), State: "alive", Self: m.Name == s.cfg.Node, Handover: true,
+			})
+		}
+		return info
+	}
+	info := RingInfo{Quorate: s.cfg.Cluster.Quorate(), Handover: HandoverInfo(s.cluster.handover.Progress())}
+	if v != nil {
+		info.Version, info.Leader, info.Cluster, info.Rings = v.Ring().Version(), v.Leader, v.Cluster, len(v.Rings)
+	}
+	if c, ok := s.cfg.Cluster.(interface{ Waiting() string }); ok {
+		info.Waiting = c.Waiting()
+	}
+	routes, missing := s.cluster.peers.Routes(), s.cluster.peers.MissingKinds()
+	for _, m := range s.cfg.Cluster.Members() {
+		info.Members = append(info.Members, MemberInfo{
+			Name: m.Name, Address: m.Address, Roles: roleNames(m.Roles), State: m.State, Self: m.Self,
+			HTTP: m.HTTP, Leader: m.Leader, Voter: m.Voter, Life: m.Life,
+			Handover: m.Handover || info.Rings == 1, // nothing older is left to hand over
+			Problem:  cmp.Or(problemOf(m, routes), kindProblem(m.Name, missing)),
+		})
+	}
+	return info
+}
+
+func roleNames(roles []cluster.Role) []string {
+	var names []string
+	for _, r := range roles {
+		names = append(names, string(r))
+	}
+	return names
+}
+
+// problemOf says what is wrong with a node that is there, as other nodes see it.
+func problemOf(m cluster.MemberStatus, routes map[string]string) string {
+	route, known := routes[m.Name]
+	switch {
+	case m.Trouble != "":
+		return m.Trouble
+	case m.Unheard:
+		return "not connected with this node at the port of the agreement, one below that of " + m.Address
+	case m.Self || !known || route == m.Name || !m.Here:
+		return ""
+	case route == "":
+		return "not connected with this node at the port for rooms, " + m.Address
+	}
+	return "not connected with this node at the port for rooms, " + m.Address + "; messages go by way of " + route
+}
+
+// ClusterAddress returns the address at which other nodes reach the rooms of this one, as
+// host:port. It is empty if the node is alone.
+func (s *System) ClusterAddress() string {
+	if s.cluster == nil {
+		return ""
+	}
+	return s.cluster.peers.Address()
+}
+
+// Connected reports whether this node can reach the rooms of any other node, if there are others.
+// Otherwise it can't commit anything.
+func (s *System) Connected() bool {
+	if s.cluster == nil || s.place.Current() == nil {
+		return true
+	}
+	others := 0
+	for _, m := range s.cfg.Cluster.Members() {
+		if m.Self || !m.Here || !slices.Contains(m.Roles, cluster.RoleRoom) {
+			continue
+		}
+		if s.cluster.peers.Reachable(m.Name) {
+			return true
+		}
+		others++
+	}
+	return others == 0
 }

@@ -20,7 +20,7 @@ var errNoMemory = fmt.Errorf("%w: this node has no memory for another stream", E
 
 // subscribeInMemory prepares a stream if there is memory for it, and for the messages that it begins
 // with. Their size is known only afterwards, and the stream must not hold them while it waits.
-func (s *System) subscribeInMemory(ctx context.Context, req *hub.Request) (*hub.Waiting, error) {
+func (s *System) subscribeInMemory(ctx context.Context, req *hub.Request) (*hub.PendingStream, error) {
 	for reserved := 0; s.cfg.Guard.Reserve(socketBytes+reserved, memory.Short); {
 		waiting, err := s.hubs.Subscribe(ctx, req)
 		if err != nil {

@@ -23,11 +23,11 @@ func TestMemoryIsBounded(t *testing.T) {
 		messages = 2
 	)
 	small := func(c *actors.Config) { c.Memory = bound }
-	for name, start := range map[string]func(*testing.T) []*bench{
-		"one node": func(t *testing.T) []*bench { return []*bench{open(t, memory(t, 10), small)} },
-		"three nodes": func(t *testing.T) []*bench {
-			f := newFleetOf(t, small, "n1", "n2", "n3")
-			return []*bench{f.nodes["n1"], f.nodes["n2"], f.nodes["n3"]}
+	for name, start := range map[string]func(*testing.T) []*testNode{
+		"one node": func(t *testing.T) []*testNode { return []*testNode{open(t, memory(t, 10), small)} },
+		"three nodes": func(t *testing.T) []*testNode {
+			f := newClusterOf(t, small, "n1", "n2", "n3")
+			return []*testNode{f.nodes["n1"], f.nodes["n2"], f.nodes["n3"]}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestMemoryIsFull(t *testing.T) {
 }
 
 // untilAccepted repeats a publish until it is accepted, or until the timeout.
-func untilAccepted(b *bench, p actors.Publication) (actors.Receipt, error) {
+func untilAccepted(b *testNode, p actors.Publication) (actors.Receipt, error) {
 	for deadline := time.Now().Add(time.Minute); ; {
 		r, err := b.Publish(ctx(b.t), p)
 		if err == nil || time.Now().After(deadline) {

@@ -1,11 +1,14 @@
 package actors
 
 import (
+	"errors"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors/fanout"
 	"github.com/parlor-sse/parlor/actors/internal/peers"
 	"github.com/parlor-sse/parlor/actors/internal/room"
+	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence/metricset"
 )
 
@@ -34,24 +37,24 @@ func newMetrics(s *System) *metrics {
 			Activations:  set.Counter("activations_total", "Rooms woken."),
 			Passivations: set.Counter("passivations_total", "Rooms put to sleep."),
 			Failures:     set.Counter("failures_total", "Rooms ended by a panic, or by a call that took too long."),
-			Truncated:    set.Counter("presence_truncated_total", "Lists of who is on a room that leave streams out, because they are too many."),
-			Alarms:       set.CounterVec("alarms_total", "Alarms of rooms, by what came of them.", "outcome"),
+			Truncated:    set.Counter("presence_truncated_total", "Presence lists that were truncated, because the room has too many streams."),
+			Alarms:       set.CounterVec("alarms_total", "Alarms of rooms, by outcome.", "outcome"),
 		},
 		refused: set.CounterVec("refused_total", "Publishes that were not accepted, or of unknown outcome, by reason.", "reason"),
-		gaps:    set.Counter("resume_gaps_total", "Streams that were told, on resuming, of messages trimmed."),
+		gaps:    set.Counter("resume_gaps_total", "Streams that resumed and got a gap event, because the room no longer had the messages."),
 		paced:   set.Counter("paced_total", "Publishes whose answer waited for fan-out to catch up."),
-		resets:  set.CounterVec("resume_resets_total", "Streams whose last event id said nothing, by reason.", "reason"),
+		resets:  set.CounterVec("resume_resets_total", "Streams whose last event id was not valid, by reason.", "reason"),
 
-		retried:      set.Counter("retried_total", "Requests that a node made again, because their room was on its way."),
+		retried:      set.Counter("retried_total", "Requests that a node made again, because their room was moving or unreachable."),
 		refills:      set.CounterVec("refills_total", "Times that hubs asked the owners of their rooms for what they missed, by reason.", "reason"),
-		handoverBusy: set.Counter("handover_busy_total", "Requests to take on or give replicas that were put off."),
+		handoverBusy: set.Counter("handover_busy_total", "Requests to move replicas that were postponed."),
 	}
 	m.peers = peers.Metrics{
-		LinkBreaks:  set.CounterVec("link_breaks_total", "Streams to owners (up) and from hubs (down) that ended, by end and reason.", "end", "reason"),
-		Refills:     m.refills,
-		Undecoded:   set.Counter("undecoded_total", "Messages of other nodes that were not understood."),
-		Unaddressed: set.Counter("unaddressed_total", "Messages to nodes of unknown address."),
-		CrowdedOut:  set.Counter("crowded_out_total", "Large messages between replicas that were lost, because too many waited to be sent."),
+		LinkBreaks:   set.CounterVec("link_breaks_total", "Streams to owners (up) and from hubs (down) that ended, by end and reason.", "end", "reason"),
+		Refills:      m.refills,
+		Undecoded:    set.Counter("undecoded_total", "Messages of other nodes that were not understood."),
+		Unaddressed:  set.Counter("unaddressed_total", "Messages to nodes of unknown address."),
+		LargeDropped: set.Counter("crowded_out_total", "Large messages between replicas that were lost, because too many waited to be sent."),
 	}
 	set.Gauge("handover_pending", "Rooms offered to their new owners and not yet adopted.", func() float64 {
 		if s.cluster == nil {
@@ -77,7 +80,7 @@ func newMetrics(s *System) *metrics {
 		rooms, _ := s.rooms.Count()
 		return float64(rooms)
 	})
-	set.Gauge("stored_bytes", "Keys and values that rooms awake on this node have stored, and that are in memory.", func() float64 {
+	set.Gauge("stored_bytes", "Size of the stored keys and values of the rooms that are awake on this node.", func() float64 {
 		_, bytes := s.rooms.Count()
 		return float64(bytes)
 	})
@@ -113,7 +116,7 @@ func (c *streamCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(d, t, v, labels...)
 	}
 	send(desc("open", "Open streams."), prometheus.GaugeValue, float64(st.Streams))
-	send(desc("parked", "Streams whose peers do not take what they are sent."), prometheus.GaugeValue, float64(st.Parked))
+	send(desc("parked", "Streams that wait, because their client does not read."), prometheus.GaugeValue, float64(st.Parked))
 	send(desc("writes_total", "System calls that wrote to streams."), prometheus.CounterValue, float64(st.Sends))
 	send(desc("frames_total", "Frames written to streams."), prometheus.CounterValue, float64(st.Frames))
 	send(desc("bytes_total", "Bytes written to streams."), prometheus.CounterValue, float64(st.Bytes))
@@ -125,4 +128,24 @@ func (c *streamCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, p := range []fanout.Policy{fanout.Gap, fanout.Latest} {
 		send(skipped, prometheus.CounterValue, float64(st.Skips[p]), p.String())
 	}
+}
+
+// reasonOf names the reason of an error, for metrics.
+func reasonOf(err error) string {
+	for _, known := range []struct {
+		reason string
+		err    error
+	}{
+		{"overloaded", ErrOverloaded}, {"unavailable", ErrUnavailable}, {"unknown_outcome", ErrUnknownOutcome},
+		{"key_conflict", ErrKeyConflict}, {"keys_exhausted", ErrKeysExhausted}, {"no_kind", ErrNoKind}, {"failed", ErrFailed},
+		{"not_started", ErrNotStarted}, {"torn", ErrTorn}, {"too_large", ErrTooLarge},
+	} {
+		if errors.Is(err, known.err) {
+			return known.reason
+		}
+	}
+	if errors.As(err, new(*rpc.Refusal)) {
+		return "behaviour"
+	}
+	return "other"
 }

@@ -15,7 +15,7 @@ import (
 // new version of a program replaces an old one.
 func TestKindIsMissingAtANode(t *testing.T) {
 	opened := 0
-	f := newFleetOf(t, func(c *actors.Config) {
+	f := newClusterOf(t, func(c *actors.Config) {
 		if opened++; opened < 3 {
 			c.Kinds = append(c.Kinds, actors.Kind{Name: testKind, New: func() any { return &script{} }})
 		}
@@ -29,7 +29,7 @@ func TestKindIsMissingAtANode(t *testing.T) {
 		}
 		return true
 	})
-	rooms := (&kindFleet{fleet: f}).roomOf
+	rooms := (&kindCluster{testCluster: f}).roomOf
 	check := func(what string, err error, refused bool) {
 		t.Helper()
 		var missing *actors.MissingKindError

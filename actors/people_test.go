@@ -21,7 +21,7 @@ func whose(user, client, room string) actors.SubscribeRequest {
 }
 
 // clients returns the clients that have streams on a room, sorted.
-func (b *bench) clients(room persistence.RoomKey) []string {
+func (b *testNode) clients(room persistence.RoomKey) []string {
 	b.t.Helper()
 	list, total, err := b.Subscribers(ctx(b.t), room)
 	if err != nil || total != len(list) {
@@ -151,7 +151,7 @@ func TestPublisherIsShownTheUser(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedIsChecked(t *testing.T) {
+func TestRequestsAreValidated(t *testing.T) {
 	b := open(t, memory(t, 10), all(with(actors.Kind{Name: "inner", Private: true, New: func() any { return struct{}{} }}), with(kind(struct{}{}))))
 	long := strings.Repeat("u", actors.MaxUserLen+1)
 	for name, c := range map[string]struct {

@@ -16,7 +16,7 @@ func each(what string, nodes ...string) (all []string) {
 }
 
 // listen opens three streams on a room at each node.
-func (f *kindFleet) listen(room string) map[string]*stream {
+func (f *kindCluster) listen(room string) map[string]*stream {
 	f.t.Helper()
 	streams := map[string]*stream{}
 	for name, b := range f.nodes {
@@ -32,19 +32,19 @@ func (f *kindFleet) listen(room string) map[string]*stream {
 // must be told that these have ended, and nothing about those at other nodes.
 func TestPresenceMovesWithTheRoom(t *testing.T) {
 	w := &watcher{t: t}
-	f := newKindFleet(t, kind(w), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(w), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	streams := f.listen(room)
 	n1 := f.nodes["n1"]
 	want := each("+", "n1", "n2", "n3")
-	w.recalls(f, n1, room, want...)
+	w.remembers(f, n1, room, want...)
 	f.kill("n2")
 	late := n1.listen(room, "late")
 	want = append(append(want, "+late"), each("-", "n2")...)
-	w.recalls(f, n1, room, want...)
+	w.remembers(f, n1, room, want...)
 	streams["n1.0"].conn.Close()
 	late.conn.Close()
-	w.recalls(f, n1, room, append(want, "-late", "-n1.0")...)
+	w.remembers(f, n1, room, append(want, "-late", "-n1.0")...)
 	w.agrees(f.nodes["n3"], room, "n1.1", "n1.2", "n3.0", "n3.1", "n3.2")
 }
 
@@ -52,13 +52,13 @@ func TestPresenceMovesWithTheRoom(t *testing.T) {
 // that its streams have ended, and no others.
 func TestPresenceOfAFrontThatDies(t *testing.T) {
 	w := &watcher{t: t}
-	f := newKindFleet(t, kind(w), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(w), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	f.listen(room)
 	n1 := f.nodes["n1"]
 	want := each("+", "n1", "n2", "n3")
-	w.recalls(f, n1, room, want...)
+	w.remembers(f, n1, room, want...)
 	f.kill("n3")
-	w.recalls(f, n1, room, append(want, each("-", "n3")...)...)
+	w.remembers(f, n1, room, append(want, each("-", "n3")...)...)
 	w.agrees(n1, room, "n1.0", "n1.1", "n1.2", "n2.0", "n2.1", "n2.2")
 }

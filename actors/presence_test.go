@@ -123,7 +123,7 @@ func TestPresenceOfManyStreams(t *testing.T) {
 			streams[i][j] = b.listen("a", fmt.Sprint(i, ".", j))
 		}
 	}
-	wait.Until(t, "all are told of", func() bool { return len(w.told.list()) == clients*each })
+	wait.Until(t, "all are announced", func() bool { return len(w.told.list()) == clients*each })
 	var work sync.WaitGroup
 	for i := range streams {
 		work.Go(func() {

@@ -57,7 +57,7 @@ func (d *doorman) Publish(c *actors.Context, m *actors.Message) error {
 func (d *doorman) Alarm(*actors.Context, actors.AlarmInfo) error { return nil }
 
 // pub publishes {"n":1} to a room of the test kind.
-func (b *bench) pub(room, event, key string) (actors.Receipt, error) {
+func (b *testNode) pub(room, event, key string) (actors.Receipt, error) {
 	b.t.Helper()
 	return b.Publish(ctx(b.t), actors.Publication{Room: test(room), Event: event, Body: []byte(`{"n":1}`), Key: key})
 }
@@ -283,7 +283,7 @@ func TestManyKeysUnderWay(t *testing.T) {
 // see who publishes, and separately for which user the message is.
 func TestPublisherIsKnown(t *testing.T) {
 	seen := make(chan actors.Message, 1)
-	f := newKindFleet(t, kind(publisher(func(_ *actors.Context, m *actors.Message) error {
+	f := newKindCluster(t, kind(publisher(func(_ *actors.Context, m *actors.Message) error {
 		seen <- *m
 		return nil
 	})), "n1", "n2")

@@ -122,7 +122,7 @@ func TestOutgoingBounds(t *testing.T) {
 // nodes, and have no client id or the same one.
 func TestOneStream(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2")
+	f := newKindCluster(t, kind(&s), "n1", "n2")
 	b, room := f.nodes["n1"], f.roomOf("n1")
 	names := map[string]*stream{} // by Subscriber.ID
 	for _, at := range f.nodes {

@@ -51,14 +51,14 @@ var greedyBody = fmt.Appendf(nil, `{"x":"%060000d"}`, 0)
 
 // overfull is a node on which too many messages of greedy rooms wait.
 type overfull struct {
-	*bench
+	*testNode
 	logged bytes.Buffer // used by the logger until the node is closed
 }
 
 func openOverfull(t *testing.T, sink actors.Sink) *overfull {
 	t.Helper()
 	c := new(overfull)
-	c.bench = open(t, memory(t, 10), func(cfg *actors.Config) {
+	c.testNode = open(t, memory(t, 10), func(cfg *actors.Config) {
 		cfg.Sink, cfg.SinkBytes = sink, sinkBound
 		cfg.Logger = slog.New(slog.NewTextHandler(&c.logged, nil))
 	})

@@ -119,6 +119,7 @@ func TestSinkIsAway(t *testing.T) {
 // TestSinkOutlastsTheNode closes a node while the sink is away. When the node is opened again, it
 // must deliver the messages, although nobody uses the room.
 func TestSinkOutlastsTheNode(t *testing.T) {
+	t.Parallel()
 	store, c := memory(t, 10), newCollector()
 	c.setAway(true)
 	b := open(t, store, sinking(c))
@@ -182,14 +183,14 @@ func TestSinkOverflow(t *testing.T) {
 func TestSinkBesideAlarm(t *testing.T) {
 	store, c := memory(t, 10), newCollector()
 	c.setAway(true)
-	rings := make(chan time.Time, 10)
+	fires := make(chan time.Time, 10)
 	var s script
 	k := kind(&s)
-	ringing := func(cfg *actors.Config) {
-		k.New = func() any { return &ringer{script: &s, rings: rings} }
+	firing := func(cfg *actors.Config) {
+		k.New = func() any { return &alarmCounter{script: &s, fires: fires} }
 		cfg.Kinds = []actors.Kind{k}
 	}
-	b := open(t, store, all(sinking(c), ringing))
+	b := open(t, store, all(sinking(c), firing))
 	far := time.Now().Add(time.Hour).Truncate(time.Millisecond)
 	s.do(b, "a", func(ctx *actors.Context) error {
 		for n := 1; n <= 20; n++ {
@@ -203,12 +204,12 @@ func TestSinkBesideAlarm(t *testing.T) {
 		t.Errorf("alarm %q, %v, want %s", i.Alarm, err, actors.Timestamp(far))
 	}
 	b.close()
-	b = open(t, store, all(sinking(c), ringing))
+	b = open(t, store, all(sinking(c), firing))
 	if i, err := b.Info(ctx(t), test("a")); err != nil || i.Alarm != actors.Timestamp(far) {
 		t.Errorf("in the next life: alarm %q, %v, want %s", i.Alarm, err, actors.Timestamp(far))
 	}
 	s.do(b, "a", func(ctx *actors.Context) error { return ctx.Storage().SetAlarm(time.Now().Add(50 * time.Millisecond)) })
-	<-rings
+	<-fires
 	wait.Until(t, "the alarm is gone", func() bool {
 		i, err := b.Info(ctx(t), test("a"))
 		return err == nil && i.Alarm == ""
@@ -218,24 +219,25 @@ func TestSinkBesideAlarm(t *testing.T) {
 	c.expect(t, test("a"), 20)
 }
 
-// ringer is a script that reports its alarms.
-type ringer struct {
+// alarmCounter is a script that reports its alarms.
+type alarmCounter struct {
 	*script
-	rings chan time.Time
+	fires chan time.Time
 }
 
 // Alarm implements actors.Alarmer.
-func (r *ringer) Alarm(*actors.Context, actors.AlarmInfo) error {
-	r.rings <- time.Now()
+func (r *alarmCounter) Alarm(*actors.Context, actors.AlarmInfo) error {
+	r.fires <- time.Now()
 	return nil
 }
 
 // TestSinkOverOwners kills two owners of a room, one after the other, while the sink is away. Later
 // no message may be missing, although nobody uses the room.
 func TestSinkOverOwners(t *testing.T) {
+	t.Parallel()
 	c := newCollector()
 	c.setAway(true)
-	f := newFleetOf(t, sinking(c), "n1", "n2", "n3", "n4", "n5")
+	f := newClusterOf(t, sinking(c), "n1", "n2", "n3", "n4", "n5")
 	room := f.roomOf("n2")
 	publish := func(first, last int) {
 		for n := first; n <= last; n++ {
@@ -261,7 +263,7 @@ func TestSinkOverOwners(t *testing.T) {
 }
 
 // any returns one of the running nodes.
-func (f *fleet) any() *bench {
+func (f *testCluster) any() *testNode {
 	f.t.Helper()
 	for _, b := range f.nodes {
 		return b
@@ -275,7 +277,7 @@ func (f *fleet) any() *bench {
 // last.
 func TestHooks(t *testing.T) {
 	c := newCollector()
-	f := newFleetOf(t, func(cfg *actors.Config) { cfg.Hooks, cfg.HookJoins = c, true }, "n1", "n2", "n3")
+	f := newClusterOf(t, func(cfg *actors.Config) { cfg.Hooks, cfg.HookJoins = c, true }, "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	var streams []*stream
 	for _, name := range []string{"n1", "n3"} {
@@ -299,7 +301,7 @@ func TestHooks(t *testing.T) {
 		}
 		return n
 	}
-	wait.Until(t, "all are told of", func() bool { return hooks(actors.HookJoin) == 6 && hooks(actors.HookOccupied) == 1 })
+	wait.Until(t, "all are announced", func() bool { return hooks(actors.HookJoin) == 6 && hooks(actors.HookOccupied) == 1 })
 	f.kill("n2")
 	f.any().publish(room, 1)
 	for _, s := range streams {
@@ -314,6 +316,7 @@ func TestHooks(t *testing.T) {
 // TestHooksWait closes a node while the sink for hooks is away. When the node is opened again, it
 // must deliver the event that waits, and another one because the stream has ended.
 func TestHooksWait(t *testing.T) {
+	t.Parallel()
 	c := newCollector()
 	c.setAway(true)
 	store := memory(t, 10)
@@ -327,7 +330,7 @@ func TestHooksWait(t *testing.T) {
 	wait.Until(t, "both hooks are delivered", func() bool { return len(c.of(key("a"))) == 2 })
 	got := c.of(key("a"))
 	if got[0].Event != actors.HookOccupied || got[1].Event != actors.HookVacated {
-		t.Errorf("told %s, then %s", got[0].Event, got[1].Event)
+		t.Errorf("got %s, then %s", got[0].Event, got[1].Event)
 	}
 }
 

@@ -210,7 +210,7 @@ func (s *Storage) DeleteAlarm() error { return s.turn.SetAlarm("", room.Alarm{})
 // Schedule sets an alarm with a name, and replaces the one that had this name. A room may have
 // MaxAlarms of them, and the one of SetAlarm. Alarm gets the name in AlarmInfo. If every is 0, the
 // alarm fires once. Otherwise it repeats at this interval, of at least a second; if the cluster was
-// down for several intervals, it rings once for all of them. Errors are ErrNoAlarm, ErrBadAlarm,
+// down for several intervals, it fires once for all of them. Errors are ErrNoAlarm, ErrBadAlarm,
 // ErrTurnSize for too many alarms, and ErrTurnOver.
 func (s *Storage) Schedule(name string, at time.Time, every time.Duration) error {
 	switch {
@@ -227,7 +227,7 @@ func (s *Storage) Schedule(name string, at time.Time, every time.Duration) error
 // Unschedule removes the alarm with this name, if there is one.
 func (s *Storage) Unschedule(name string) error { return s.turn.SetAlarm(name, room.Alarm{}) }
 
-// Scheduled returns the alarms with names, and when each rings next.
+// Scheduled returns the alarms with names, and when each fires next.
 func (s *Storage) Scheduled() map[string]time.Time {
 	due := map[string]time.Time{}
 	for name, a := range s.turn.Alarms() {

@@ -15,7 +15,7 @@ func TestCallsInACircle(t *testing.T) {
 	var s script
 	var calls atomic.Int32
 	stopped := make(chan error, 1)
-	f := newKindFleet(t, kind(&s), "n1", "n2")
+	f := newKindCluster(t, kind(&s), "n1", "n2")
 	other := map[string]string{f.roomOf("n1"): f.roomOf("n2"), f.roomOf("n2"): f.roomOf("n1")}
 	s.on("/pass", func(c *actors.Context, _ http.ResponseWriter, r *http.Request) error {
 		calls.Add(1)

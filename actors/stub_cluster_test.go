@@ -17,7 +17,7 @@ import (
 // TestStubAcrossNodes calls rooms of all nodes from rooms of all nodes.
 func TestStubAcrossNodes(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
 	s.on("/who", func(c *actors.Context, w http.ResponseWriter, r *http.Request) error {
 		_, err := fmt.Fprint(w, c.Name(), " by ", r.Header.Get("Parlor-Caller"))
 		return err
@@ -56,7 +56,7 @@ func TestStubAcrossNodes(t *testing.T) {
 // that room is not interrupted.
 func TestStubSurvivesTheOtherRoomsOwner(t *testing.T) {
 	var s script
-	f := newKindFleet(t, kind(&s), "n1", "n2", "n3", "n4")
+	f := newKindCluster(t, kind(&s), "n1", "n2", "n3", "n4")
 	var from string
 	for _, name := range f.rooms("n1", 100) {
 		home := f.Node("n1").View().Ring().ReplicaSet(nil, testKind, name, 3)

@@ -48,11 +48,11 @@ func subscriberOf(p *hub.Person) Subscriber {
 	}
 }
 
-// toldOf returns a subscriber as behaviours see it.
-func toldOf(s *room.Subscriber) Subscriber {
-	told := subscriberOf(&s.Person)
-	told.Data = Value(s.Data)
-	return told
+// subscriberWithData returns a subscriber as behaviours see it.
+func subscriberWithData(s *room.Subscriber) Subscriber {
+	subscriber := subscriberOf(&s.Person)
+	subscriber.Data = Value(s.Data)
+	return subscriber
 }
 
 func subscribersOf(people []hub.Person) []Subscriber {

@@ -142,7 +142,7 @@ var errNotInvited = actors.Refuse(http.StatusForbidden, "not_invited", "You are 
 
 // TestBeforeConnect checks at each node that there is a stream only if all its rooms agree.
 func TestBeforeConnect(t *testing.T) {
-	f := newKindFleet(t, kind(guestList{}), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(guestList{}), "n1", "n2", "n3")
 	for name, b := range f.nodes {
 		for _, c := range []struct {
 			user, client string

@@ -15,7 +15,7 @@ import (
 
 // Subscription is a stream that has no connection yet. Call either Attach or Cancel, once, from any
 // goroutine.
-type Subscription struct{ stream *hub.Waiting }
+type Subscription struct{ stream *hub.PendingStream }
 
 // Subscribe prepares a stream. If its rooms have to wake up first, it waits for them until ctx
 // ends; then the error is ErrUnavailable. If the BeforeConnect of a room refuses the stream, the
@@ -45,7 +45,7 @@ func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscrip
 		Presence: req.Presence, Expires: req.Expires, TTL: req.TTL, Greeting: req.Greeting, Live: req.Live, Closed: req.Closed,
 	}
 	if req.Only {
-		stream.Only = room.OfUser(req.User)
+		stream.UserRoom = room.OfUser(req.User)
 	}
 	for _, key := range req.Rooms {
 		if err := s.admit(ctx, key, hub.Listener{ID: stream.ID, Client: req.Client, User: req.User}); err != nil {

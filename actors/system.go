@@ -2,7 +2,6 @@ package actors
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,7 +17,6 @@ import (
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rebalance"
 	"github.com/parlor-sse/parlor/actors/internal/room"
-	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replica"
 )
@@ -41,7 +39,7 @@ type System struct {
 	stop     chan struct{}  // closed by Close
 	watching sync.WaitGroup // the goroutine of watchMemory
 
-	streamIDs atomic.Uint64 // begins where no earlier process of this node came
+	streamIDs atomic.Uint64 // starts above the ids of earlier processes of this node
 	draining  atomic.Bool
 	closed    atomic.Bool
 }
@@ -64,8 +62,8 @@ func Open(cfg Config) (*System, error) {
 	s := &System{
 		cfg: cfg, log: cfg.Logger.With("component", "rooms"), engine: engine, kinds: allKinds(&cfg), stop: make(chan struct{}),
 		actors: actor.NewActorSystem(
-			// Timers of rooms that have ended send dead letters; they are of no interest, nor is a
-			// goroutine that waits a second to count them.
+			// Timers of rooms that have ended send dead letters. They are not logged, and the
+			// goroutine that counts them ends soon.
 			actor.WithDeadLetterRequestLogging(false),
 			actor.WithDeadLetterThrottleInterval(100*time.Millisecond),
 			actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }),
@@ -133,7 +131,7 @@ func (s *System) sendToHubs(hubs map[string]uint64, room persistence.RoomKey, m 
 	var links []uint64
 	for node, link := range hubs {
 		if node == s.cfg.Node {
-			s.hubs.Take(node, room, m)
+			s.hubs.Receive(node, room, m)
 		} else {
 			links = append(links, link)
 		}
@@ -152,139 +150,16 @@ func (s *System) sendToOwner(owner string, room persistence.RoomKey, m any) {
 	}
 }
 
-// Publish publishes a message. When it returns without an error, the message is stored as the
-// receipt says, and is being sent to all who listen. If the streams of this node are behind,
-// Publish returns later.
-//
-// After ErrUnknownOutcome, publish the message again with the same Idempotency-Key to be sure.
-// After any other error, such as a *Refusal, it has not been published.
-func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
-	switch {
-	case len(p.User) > MaxUserLen || p.User != "" && p.Client != "" || max(len(p.Publisher), len(p.Address)) > MaxUserLen:
-		return Receipt{}, ErrBadUser
-	case len(p.Body) > MaxBroadcast:
-		return Receipt{}, fmt.Errorf("%w: it is %d bytes long, and %d are allowed", ErrTooLarge, len(p.Body), MaxBroadcast)
-	case p.Event == "":
-		p.Event = DefaultEvent
-	}
-	answer, err := s.ask(ctx, &rpc.Request{Room: rpc.KeyOf(p.Room), Kind: &rpc.Request_Publish{Publish: &rpc.Publish{
-		Event: p.Event, Body: p.Body, Stamped: p.Stamped, Key: p.Key, Client: p.Client, User: p.User,
-		Source: p.Source, Offset: p.Offset, Publisher: p.Publisher, Address: p.Address,
-	}}})
-	if err != nil {
-		return Receipt{}, publicError(err)
-	}
-	s.hubs.Pace(ctx, p.Room)
-	r := answer.GetReceipt()
-	return Receipt{
-		ID: r.GetId().Position(), Data: r.GetData(), Answer: r.GetAnswer(), Dropped: r.GetDropped(), Duplicate: r.GetDuplicate(),
-		Durability: r.GetDurability(), Copies: int(r.GetCopies()), Of: int(r.GetOf()), Subscribers: int(r.GetSubscribers()),
-	}, nil
-}
-
-// Call has Fetch of a room answer a request. When it returns without an error, everything that the
-// room did is committed, whatever the status of the answer. Errors are those of Publish, ErrNoKind,
-// ErrNoFetch, ErrNotStarted, ErrFailed, ErrAnswerSize, ErrBadCall, and a *Refusal.
-func (s *System) Call(ctx context.Context, c Call) (Reply, error) {
-	m, err := c.message()
-	if err != nil {
-		return Reply{}, err
-	}
-	if err := s.CheckKind(c.Room.Kind); err != nil {
-		return Reply{}, err
-	}
-	answer, err := s.ask(ctx, &rpc.Request{Room: rpc.KeyOf(c.Room), Kind: &rpc.Request_Call{Call: m}})
-	if err != nil {
-		return Reply{}, publicError(err)
-	}
-	return replyOf(answer.GetReply()), nil
-}
-
-// publicError returns an error of package rpc as programs get it.
-func publicError(err error) error {
-	if no, ok := errors.AsType[*rpc.Refusal](err); ok {
-		return Refuse(int(no.Status), no.Reason, no.Message)
-	}
-	return err
-}
-
-// Info describes a room. If the room sleeps, it wakes up.
-func (s *System) Info(ctx context.Context, key persistence.RoomKey) (RoomInfo, error) {
-	answer, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(key), Kind: &rpc.Request_Describe{Describe: &rpc.DescribeRoom{}}})
-	if err != nil {
-		return RoomInfo{}, err
-	}
-	return infoOf(key, answer.GetDescription()), nil
-}
-
-func infoOf(key persistence.RoomKey, d *rpc.Description) RoomInfo {
-	info := RoomInfo{
-		Room: key.Name, Kind: key.Kind, DurableObjectID: key.ObjectID(), Owner: d.GetOwner(),
-		Epoch: d.GetEpoch(), Seq: d.GetSeq(), ID: d.GetId(), ConnectionCount: int(d.GetConnections()), History: int(d.GetHistory()),
-		IdleSeconds: (time.Duration(d.GetIdleMillis()) * time.Millisecond).Seconds(),
-		StoredItems: int(d.GetItems()), StoredBytes: int(d.GetBytes()),
-	}
-	if d.GetAlarm() != 0 {
-		info.Alarm = Timestamp(time.UnixMilli(d.GetAlarm()))
-	}
-	return info
-}
-
-// History returns the messages that a room keeps, the oldest first. They must not be changed.
-func (s *System) History(ctx context.Context, key persistence.RoomKey) ([]persistence.Record, error) {
-	answer, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(key), Kind: &rpc.Request_History{History: &rpc.ReadHistory{}}})
-	if err != nil {
-		return nil, err
-	}
-	return rpc.Records(answer.GetHistory().GetRecords()), nil
-}
-
-// Subscribers returns who listens to a room, at all nodes, the oldest stream first, and the number
-// of streams. The list ends after MaxSubscribers, or after about 1 MiB. If the room sleeps, it
-// wakes up. Errors are ErrBadRoom, ErrNoKind, ErrOverloaded, ErrNotStarted and ErrUnavailable.
-func (s *System) Subscribers(ctx context.Context, key persistence.RoomKey) (list []Subscriber, total int, err error) {
-	answer, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(key), Kind: &rpc.Request_Subscribers{Subscribers: &rpc.ListSubscribers{}}})
-	if err != nil {
-		return nil, 0, err
-	}
-	return subscribersOf(rpc.People(answer.GetSubscribers().GetSubscribers())), int(answer.GetSubscribers().GetTotal()), nil
-}
-
-// Disconnect ends the streams of a client on a room, at all nodes, and returns how many there were.
-// An EventSource connects again. Errors are those of Subscribers.
-func (s *System) Disconnect(ctx context.Context, key persistence.RoomKey, client string) (int, error) {
-	if len(client) > persistence.MaxNameBytes {
-		return 0, nil // nobody's
-	}
-	answer, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(key), Kind: &rpc.Request_Disconnect{Disconnect: &rpc.Disconnect{Client: client}}})
-	if err != nil {
-		return 0, err
-	}
-	return int(answer.GetDisconnected().GetStreams()), nil
-}
-
-// Rooms lists the rooms that are awake on this node by name, up to limit of those after the given
-// name. It also returns the name from which to continue, or "" at the end.
-func (s *System) Rooms(after string, limit int) ([]RoomInfo, string) {
-	page, next := s.rooms.List(after, limit)
-	infos := make([]RoomInfo, len(page))
-	for i, r := range page {
-		infos[i] = infoOf(r.Key, r.Describe(s.cfg.Node))
-	}
-	return infos, next
-}
-
-// Stats counts what this node has.
-func (s *System) Stats() Stats {
-	rooms, _ := s.rooms.Count()
-	return Stats{Streams: int(s.engine.Stats().Streams), Rooms: rooms, Outlets: s.hubs.Count()}
-}
+// Restart ends a room that is awake on this node and starts it again, as if it had moved to another
+// node. Calls that are under way fail, and fields are lost. Streams stay open, and what is stored
+// does not change.
+func (s *System) Restart(room persistence.RoomKey) { s.rooms.Restart(room) }
 
 // Drain closes all streams, spread over the given time, and refuses new ones. Each client is told
-// to come back after a time of its own. Publishing goes on.
+// to come back after a random delay. Publishing goes on.
 func (s *System) Drain(ctx context.Context, over time.Duration) {
 	s.draining.Store(true)
-	s.engine.Drain(ctx, over, hub.Farewell)
+	s.engine.Drain(ctx, over, hub.ReconnectHint)
 }
 
 // Resume accepts new streams again after Drain.

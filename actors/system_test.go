@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { leaks.Main(m) }
 
-// numberOf returns n of a message that bench.publish has published.
+// numberOf returns n of a message that testNode.publish has published.
 func numberOf(t testing.TB, e sse.Event) int {
 	t.Helper()
 	var body struct {
@@ -45,7 +45,7 @@ func (s *stream) expect(first, last int) {
 	}
 }
 
-func (b *bench) publishAll(room string, first, last int) (receipts []actors.Receipt) {
+func (b *testNode) publishAll(room string, first, last int) (receipts []actors.Receipt) {
 	b.t.Helper()
 	for n := first; n <= last; n++ {
 		receipts = append(receipts, b.publish(room, n))

@@ -108,7 +108,7 @@ func (w *watcher) call(c *actors.Context, res http.ResponseWriter, _ *http.Reque
 
 // roll gets the roll of a room. Only the answer counts, because an owner may run the call without
 // being able to commit it. Then the next owner repeats it.
-func (w *watcher) roll(b *bench, room string) (said roll) {
+func (w *watcher) roll(b *testNode, room string) (said roll) {
 	b.t.Helper()
 	w.on("/roll", w.call)
 	r, err := b.insist(post(room, "/roll"))
@@ -121,27 +121,27 @@ func (w *watcher) roll(b *bench, room string) (said roll) {
 	return said
 }
 
-// recalls waits until the storage of the room says that the behaviour was told all of these. It
+// remembers waits until the storage of the room says that the behaviour was told all of these. It
 // must have been told each of them once, and nothing else.
-func (w *watcher) recalls(f *kindFleet, b *bench, room string, want ...string) {
+func (w *watcher) remembers(f *kindCluster, b *testNode, room string, want ...string) {
 	f.t.Helper()
 	once := make(map[string]int)
 	for _, what := range want {
 		once[what] = 1
 	}
 	var said roll
-	f.Eventually(fmt.Sprintf("the room recalls %v", want), func() bool {
+	f.Eventually(fmt.Sprintf("the room remembers %v", want), func() bool {
 		said = w.roll(b, room)
 		return len(said.Told) >= len(once)
 	})
 	if !maps.Equal(said.Told, once) {
-		f.t.Errorf("the room recalls %v, want %v", said.Told, once)
+		f.t.Errorf("the room remembers %v, want %v", said.Told, once)
 	}
 }
 
 // agrees checks that the room lists exactly these clients, and that the watcher has stored the same
 // ones.
-func (w *watcher) agrees(b *bench, room string, want ...string) {
+func (w *watcher) agrees(b *testNode, room string, want ...string) {
 	b.t.Helper()
 	said := w.roll(b, room)
 	if here := slices.Sorted(maps.Values(said.Here)); !maps.Equal(said.Here, said.Stored) || !slices.Equal(here, want) {
@@ -150,7 +150,7 @@ func (w *watcher) agrees(b *bench, room string, want ...string) {
 }
 
 // listen opens a stream for a client on a room of the test kind.
-func (b *bench) listen(room, client string) *stream {
+func (b *testNode) listen(room, client string) *stream {
 	b.t.Helper()
 	req := sub(room)
 	req.Client = client

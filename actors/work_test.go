@@ -54,7 +54,7 @@ func (w *worker) ResumeWork(c *actors.Context, name string) error {
 func keeps(history int) func(*actors.Config) { return func(c *actors.Config) { c.History = history } }
 
 // tokens checks that the room has sent each token once and in order.
-func tokens(t *testing.T, b *bench, want int) {
+func tokens(t *testing.T, b *testNode, want int) {
 	t.Helper()
 	wait.Until(t, "all tokens are there", func() bool {
 		h, err := b.History(ctx(t), test("a"))
@@ -121,14 +121,14 @@ func TestWorkIsResumed(t *testing.T) {
 func TestWorkFails(t *testing.T) {
 	var s script
 	b := open(t, memory(t, 10), with(kind(&s)))
-	no, told := errors.New("no"), make(chan error, 1)
+	no, result := errors.New("no"), make(chan error, 1)
 	s.do(b, "a", func(c *actors.Context) error {
 		return errors.Join(c.Go("panics", func(*actors.Work) error { panic("no") }), c.Go("fails", func(w *actors.Work) error {
-			told <- w.Do(func(c *actors.Context) error { return errors.Join(c.Broadcast("x", 1), no) })
+			result <- w.Do(func(c *actors.Context) error { return errors.Join(c.Broadcast("x", 1), no) })
 			return nil
 		}))
 	})
-	if err := <-told; !errors.Is(err, no) {
+	if err := <-result; !errors.Is(err, no) {
 		t.Errorf("a step failed with %v, want what it returned", err)
 	}
 	wait.Until(t, "both names are free", func() bool {

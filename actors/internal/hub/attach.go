@@ -21,13 +21,13 @@ func (h *hub) attachLocked() {
 
 // askLocked asks the owner for the room's state, and returns the number of the request.
 func (h *hub) askLocked(known bool) uint64 {
-	n := h.hubs.questions.Add(1)
-	h.tell(Attach{Node: h.hubs.cfg.Node, Number: n, Have: h.window.last, Known: known})
+	n := h.hubs.attachNumbers.Add(1)
+	h.sendToOwner(Attach{Node: h.hubs.cfg.Node, Number: n, Have: h.window.last, Known: known})
 	return n
 }
 
-// tell sends a message to the room's owner. If there is none, nobody needs the message.
-func (h *hub) tell(m any) {
+// sendToOwner sends a message to the room's owner. If there is none, nobody needs the message.
+func (h *hub) sendToOwner(m any) {
 	if h.owner != "" {
 		h.hubs.cfg.Send(h.owner, h.key, m)
 	}
@@ -60,7 +60,7 @@ func (h *hub) attached(from string, m State) {
 	h.trimLocked()                               // the owner may have sent more than the room keeps
 	h.joins, h.leaves, h.all = nil, nil, h.known // the first time there is nothing to replace
 	h.known, h.live, h.asked = true, true, false
-	h.announceLocked()
+	h.wakeWaitersLocked()
 	h.watch.attached()
 	close(h.ready)
 	for _, f := range h.feeds {
@@ -69,7 +69,7 @@ func (h *hub) attached(from string, m State) {
 	for _, s := range h.members {
 		h.joins = append(h.joins, &s.subscriber)
 	}
-	h.tellStreamsLocked()
+	h.sendChangesLocked()
 }
 
 // updateLocked asks the owner for the room's newest state, while the hub continues to get messages.
@@ -85,15 +85,15 @@ func (h *hub) updateLocked() <-chan struct{} {
 
 // catchUp brings the feeds up to date. Had is the newest message that they contain.
 func (h *hub) catchUp(had persistence.Position) {
-	w := h.judgeWindow()
-	v := w.judge(had)
+	w := h.windowWithHistory()
+	v := w.resumeAt(had)
 	entries := h.history
 	for _, f := range h.feeds {
 		switch v.outcome {
 		case resumeGap:
-			f.tell(appendGap(nil, f.framing, h.key.Name, v.from, v.to, gapTrimmed))
+			f.appendEvent(appendGap(nil, f.framing, h.key.Name, v.from, v.to, gapTrimmed))
 		case resumeReset:
-			f.tell(appendReset(nil, h.key.Name, w.last, v.reason))
+			f.appendEvent(appendReset(nil, h.key.Name, w.last, v.reason))
 		}
 	}
 	if v.outcome == resumeFrom {
@@ -104,25 +104,6 @@ func (h *hub) catchUp(had persistence.Position) {
 			h.feed(e)
 		}
 	}
-}
-
-// judgeWindow returns the window with the positions of the history.
-func (h *hub) judgeWindow() *window {
-	w := h.window
-	for _, e := range h.history {
-		w.history = append(w.history, e.record.Position)
-	}
-	return &w
-}
-
-// after returns the kept messages that follow seq.
-func (h *hub) after(seq uint64) []*entry {
-	for i, e := range h.history {
-		if e.record.Seq > seq {
-			return h.history[i:]
-		}
-	}
-	return nil
 }
 
 // lost notes that the owner has given up the room. After reattachAfter, the hub asks the node that
@@ -164,7 +145,7 @@ func (h *hub) ringChanged() {
 	if h.gone || h.owner == h.hubs.cfg.Owner(h.key) {
 		return
 	}
-	h.tell(Detach{Node: h.hubs.cfg.Node})
+	h.sendToOwner(Detach{Node: h.hubs.cfg.Node})
 	h.attachLocked()
 }
 
@@ -177,11 +158,11 @@ func (h *hub) closeUnreachable(timeout time.Duration) {
 		return
 	}
 	h.since = time.Now()
-	h.sendAwayLocked(fanout.ReasonLost)
+	h.disconnectAllLocked(fanout.ReasonLost)
 }
 
-// sendAwayLocked closes all streams of the room, and tells their clients to come back.
-func (h *hub) sendAwayLocked(reason fanout.Reason) {
+// disconnectAllLocked closes all streams of the room, and tells their clients to come back.
+func (h *hub) disconnectAllLocked(reason fanout.Reason) {
 	for _, f := range h.feeds {
 		f.each(func(s *session) { s.stream.Close(appendUnavailable(nil, h.key.Name), reason) })
 	}
@@ -193,9 +174,9 @@ func (h *hub) detachedLocked() {
 	}
 }
 
-// tellEvery is the minimum time between two StreamChanges of a hub. So if ten thousand streams open
+// changesInterval is the minimum time between two StreamChanges of a hub. So if ten thousand streams open
 // at once, the owner gets only a few messages.
-const tellEvery = 50 * time.Millisecond
+const changesInterval = 50 * time.Millisecond
 
 // join notes a stream that is about to get its first bytes.
 func (h *hub) join(s *session) {
@@ -216,30 +197,30 @@ func (h *hub) leave(s *session) {
 }
 
 // streamsChangedLocked tells the owner which streams have opened and ended. If the last message was
-// less than tellEvery ago, the changes are sent when that time is over.
+// less than changesInterval ago, the changes are sent when that time is over.
 func (h *hub) streamsChangedLocked() {
-	if h.live && !h.cooling {
-		h.tellStreamsLocked()
+	if h.live && !h.throttled {
+		h.sendChangesLocked()
 	}
 }
 
-func (h *hub) tellStreamsLocked() {
+func (h *hub) sendChangesLocked() {
 	if len(h.joins) == 0 && len(h.leaves) == 0 && !h.all && !h.watch.pending() {
 		return
 	}
 	watching := h.watch.feeds > 0
-	h.tell(StreamChanges{
+	h.sendToOwner(StreamChanges{
 		Node: h.hubs.cfg.Node, Joins: h.joins, Leaves: h.leaves, All: h.all, Watch: watching, List: h.watch.ask,
 	})
 	h.joins, h.leaves, h.all = nil, nil, false
-	h.watch.told, h.watch.ask = watching, false
-	h.cooling = true
-	time.AfterFunc(tellEvery, func() {
+	h.watch.reported, h.watch.ask = watching, false
+	h.throttled = true
+	time.AfterFunc(changesInterval, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.cooling = false
+		h.throttled = false
 		if !h.gone && h.live {
-			h.tellStreamsLocked()
+			h.sendChangesLocked()
 		}
 	})
 }

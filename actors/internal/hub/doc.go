@@ -11,5 +11,5 @@
 // which message it got last. Its streams stay open and miss nothing.
 //
 // The package depends neither on actors nor on the network. The messages between hubs and rooms are
-// in message.go. Config.Send sends them, and Hubs.Take receives them.
+// in message.go. Config.Send sends them, and Hubs.Receive receives them.
 package hub

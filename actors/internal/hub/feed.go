@@ -89,8 +89,8 @@ func (f *feed) each(visit func(*session)) {
 	}
 }
 
-// tell adds an event that has no place in the order.
-func (f *feed) tell(event []byte) { f.append(fanout.Frame{Chunk: fanout.NewChunk(event)}) }
+// appendEvent adds an event that has no place in the order.
+func (f *feed) appendEvent(event []byte) { f.append(fanout.Frame{Chunk: fanout.NewChunk(event)}) }
 
 // append adds a frame to the log. Package fanout sends it to the streams.
 func (f *feed) append(frame fanout.Frame) {
@@ -101,7 +101,7 @@ func (f *feed) append(frame fanout.Frame) {
 // heartbeat adds a heartbeat: an event or a comment, as the streams have asked.
 func (f *feed) heartbeat() {
 	if !f.heartbeatEvent {
-		f.tell(sse.AppendCommentLine(nil, "heartbeat"))
+		f.appendEvent(sse.AppendCommentLine(nil, "heartbeat"))
 		return
 	}
 	ev := sse.Event{Name: "heartbeat"}
@@ -109,7 +109,7 @@ func (f *feed) heartbeat() {
 	data = AppendTime(data, time.Now().UnixMilli())
 	ev.Data = append(data, `"}`...)
 	if f.framing == Tagged {
-		f.tell(sse.AppendEvent(nil, ev))
+		f.appendEvent(sse.AppendEvent(nil, ev))
 		return
 	}
 	h := f.rooms[0]
@@ -117,7 +117,7 @@ func (f *feed) heartbeat() {
 	defer h.mu.Unlock()
 	// While the room's lock is held, the newest id is that of the log's newest frame.
 	ev.ID = h.window.last.String()
-	f.tell(sse.AppendEvent(nil, ev))
+	f.appendEvent(sse.AppendEvent(nil, ev))
 }
 
 // Appended implements fanout.Source for tagged feeds: it updates the positions for the trailer.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/fanout"
-	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -44,7 +43,7 @@ type hub struct {
 	all          bool                // joins has all streams
 	members      map[uint64]*session // streams on the room that get nothing from it, by id
 	watch        watch
-	cooling      bool // the last StreamChanges is less than tellEvery ago
+	throttled    bool // the last StreamChanges is less than changesInterval ago
 	shed         bool // its streams were closed to free memory, so it does not linger
 	gone         bool // removed from hubs
 }
@@ -56,9 +55,9 @@ func newHub(hubs *Hubs, key persistence.RoomKey) *hub {
 // refillHole is the reason for an Attach after a message that was missing between others.
 const refillHole = "hole"
 
-// Take passes a message from a room's owner to the hub of the room. It runs on the goroutine that
+// Receive passes a message from a room's owner to the hub of the room. It runs on the goroutine that
 // received the message, and does not wait for any stream.
-func (hs *Hubs) Take(from string, key persistence.RoomKey, m any) {
+func (hs *Hubs) Receive(from string, key persistence.RoomKey, m any) {
 	h := hs.find(key)
 	if h == nil {
 		return
@@ -66,11 +65,11 @@ func (hs *Hubs) Take(from string, key persistence.RoomKey, m any) {
 	switch m := m.(type) {
 	case Messages:
 		h.deliver(from, m)
-	case Aside:
+	case Transient:
 		if m.To.Everybody() {
-			h.update(from, m)
+			h.sendToAll(from, m)
 		} else {
-			h.target(from, m)
+			h.sendToTarget(from, m)
 		}
 	case State:
 		h.attached(from, m)
@@ -134,7 +133,7 @@ func (h *hub) deliver(from string, records []persistence.Record) {
 		h.trimLocked()
 		h.feed(e)
 	}
-	h.announceLocked()
+	h.wakeWaitersLocked()
 }
 
 // feed puts a message into all feeds.
@@ -155,9 +154,9 @@ func (h *hub) backlog() int {
 	return most
 }
 
-// update passes on an event that has no place in the order. Clients with the plain framing get it
+// sendToAll passes on an event that has no place in the order. Clients with the plain framing get it
 // only if it has no name, because they would treat it as a message.
-func (h *hub) update(from string, m Aside) {
+func (h *hub) sendToAll(from string, m Transient) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.gone || !h.live || h.owner != from {
@@ -169,14 +168,14 @@ func (h *hub) update(from string, m Aside) {
 			continue
 		}
 		if rendered[f.framing].IsZero() {
-			rendered[f.framing] = fanout.NewChunk(renderAside(f.framing, h.key.Name, m.Event, m.Data))
+			rendered[f.framing] = fanout.NewChunk(renderTransient(f.framing, h.key.Name, m.Event, m.Data))
 		}
 		f.append(fanout.Frame{Chunk: rendered[f.framing]})
 	}
 }
 
-// target sends an event only to the streams that it is for.
-func (h *hub) target(from string, m Aside) {
+// sendToTarget sends an event only to the streams that it is for.
+func (h *hub) sendToTarget(from string, m Transient) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.owner != from {
@@ -185,7 +184,7 @@ func (h *hub) target(from string, m Aside) {
 	for _, f := range h.feeds {
 		f.each(func(s *session) {
 			if m.To.Is(h.hubs.cfg.Node, &s.subscriber) {
-				s.stream.Send(renderAside(f.framing, h.key.Name, m.Event, m.Data))
+				s.stream.Send(renderTransient(f.framing, h.key.Name, m.Event, m.Data))
 			}
 		})
 	}
@@ -206,14 +205,14 @@ func (h *hub) closeStreams(from string, m CloseStreams) {
 	if m.To.Everybody() {
 		return
 	}
-	var farewell []byte
+	var lastEvent []byte
 	if m.Reason != "" {
-		farewell = appendRefused(nil, h.key.Name, m.Reason, m.Message)
+		lastEvent = appendRefused(nil, h.key.Name, m.Reason, m.Message)
 	}
 	for _, f := range h.feeds {
 		f.each(func(s *session) {
 			if m.To.Is(h.hubs.cfg.Node, &s.subscriber) {
-				s.stream.Close(farewell, fanout.ReasonKicked)
+				s.stream.Close(lastEvent, fanout.ReasonKicked)
 			}
 		})
 	}
@@ -236,29 +235,4 @@ func (h *hub) quit(s *session) {
 	delete(h.members, s.subscriber.ID)
 	h.mu.Unlock()
 	h.leave(s)
-}
-
-// endedRetry is the reconnection time of a stream that another stream has replaced, or that the
-// room has refused. Clients that do not handle these events reconnect only after that time.
-const endedRetry = time.Hour
-
-// appendReplaced appends event replaced. It is the last event of a stream whose user has opened
-// another one.
-func appendReplaced(dst []byte, user, by string) []byte {
-	data := mustJSON(struct {
-		User string `json:"user"`
-		By   string `json:"by"`
-	}{user, by})
-	return sse.AppendEvent(dst, sse.Event{Name: "replaced", Data: data, Retry: endedRetry})
-}
-
-// appendRefused appends event refused. It is the last event of a stream that the room's code has
-// refused.
-func appendRefused(dst []byte, room, reason, message string) []byte {
-	data := mustJSON(struct {
-		Room    string `json:"room"`
-		Error   string `json:"error"`
-		Message string `json:"message"`
-	}{room, reason, message})
-	return sse.AppendEvent(dst, sse.Event{Name: "refused", Data: data, Retry: endedRetry})
 }

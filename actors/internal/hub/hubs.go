@@ -40,7 +40,7 @@ type Hubs struct {
 	cfg   Config
 	beats *heartbeats
 
-	questions atomic.Uint64 // number of the last Attach
+	attachNumbers atomic.Uint64 // number of the last Attach
 
 	mu     sync.RWMutex
 	byRoom map[persistence.RoomKey]*hub // guarded by mu
@@ -122,9 +122,9 @@ func (hs *Hubs) remove(h *hub) {
 		// These messages are sent under the lock, so that they arrive before the Attach of a new
 		// hub. The last changes of the streams have to arrive before the Detach.
 		if h.live {
-			h.tellStreamsLocked()
+			h.sendChangesLocked()
 		}
-		h.tell(Detach{Node: hs.cfg.Node})
+		h.sendToOwner(Detach{Node: hs.cfg.Node})
 	}
 	h.mu.Unlock()
 	hs.mu.Unlock()
@@ -153,10 +153,10 @@ func (hs *Hubs) each(f func(*hub)) {
 }
 
 // Publishers are slowed down when the fan-out of this node is behind. Each answer then waits until
-// the fan-out has caught up, but not longer than paceMost. paceLook is the time between two checks.
+// the fan-out has caught up, but not longer than paceTimeout. pacePoll is the time between two checks.
 const (
-	paceLook = 2 * time.Millisecond
-	paceMost = time.Second
+	pacePoll    = 2 * time.Millisecond
+	paceTimeout = time.Second
 )
 
 // Pace waits while streams that keep up still have to get too many of a room's frames: more than a
@@ -168,13 +168,13 @@ func (hs *Hubs) Pace(ctx context.Context, key persistence.RoomKey) {
 		return
 	}
 	hs.cfg.Paced.Inc()
-	look := time.NewTicker(paceLook)
-	defer look.Stop()
-	for waited := time.Duration(0); waited < paceMost && h.backlog() > limit; waited += paceLook {
+	poll := time.NewTicker(pacePoll)
+	defer poll.Stop()
+	for waited := time.Duration(0); waited < paceTimeout && h.backlog() > limit; waited += pacePoll {
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-poll.C:
 		}
 	}
 }

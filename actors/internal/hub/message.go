@@ -54,8 +54,8 @@ type (
 	// Messages are messages that were just committed, in order and without holes.
 	Messages []persistence.Record
 
-	// Aside is an event without an id. The room does not keep it, so a client that was away misses it.
-	Aside struct {
+	// Transient is an event without an id. The room does not keep it, so a client that was away misses it.
+	Transient struct {
 		Event string // SSE event name; empty for none
 		Data  []byte
 		To    Target

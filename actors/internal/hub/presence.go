@@ -11,10 +11,10 @@ import (
 // watch is what a hub knows about who is on its room, at all nodes, while it has feeds with
 // presence events. It is guarded by the hub's mu.
 type watch struct {
-	feeds  int  // number of feeds with presence events
-	told   bool // the owner knows that there are some
-	ask    bool // the next StreamChanges has to ask for the list
-	listed int  // length of the owner's last list
+	feeds    int  // number of feeds with presence events
+	reported bool // the owner knows that there are some
+	ask      bool // the next StreamChanges has to ask for the list
+	listed   int  // length of the owner's last list
 
 	people map[personID]Person // nil until the owner has sent the list; at most MaxPresence
 	count  int                 // streams on the room
@@ -29,7 +29,7 @@ type personID struct {
 func idOf(p *Person) personID { return personID{p.Node, p.ID} }
 
 // pending reports whether the owner has to get a message about this.
-func (w *watch) pending() bool { return w.ask || w.told != (w.feeds > 0) }
+func (w *watch) pending() bool { return w.ask || w.reported != (w.feeds > 0) }
 
 // watchLocked notes that there is one more feed with presence events.
 func (h *hub) watchLocked() {
@@ -42,7 +42,7 @@ func (h *hub) watchLocked() {
 // unwatchLocked notes that there is one feed less with presence events.
 func (h *hub) unwatchLocked() {
 	if h.watch.feeds--; h.watch.feeds == 0 {
-		h.watch = watch{told: h.watch.told}
+		h.watch = watch{reported: h.watch.reported}
 		h.streamsChangedLocked()
 	}
 }
@@ -99,7 +99,7 @@ func (h *hub) feedPresence(data []byte) {
 			continue
 		}
 		if rendered[f.framing].IsZero() {
-			rendered[f.framing] = fanout.NewChunk(renderAside(f.framing, h.key.Name, presenceEvent, data))
+			rendered[f.framing] = fanout.NewChunk(renderTransient(f.framing, h.key.Name, presenceEvent, data))
 		}
 		f.append(fanout.Frame{Chunk: rendered[f.framing], Note: h, Aside: true})
 	}
@@ -132,7 +132,7 @@ func (f *feed) appendPresence(dst []byte) []byte {
 	}
 	for _, h := range f.rooms {
 		if h.watch.people != nil {
-			dst = append(dst, renderAside(f.framing, h.key.Name, presenceEvent, h.watch.list(h.key.Name))...)
+			dst = append(dst, renderTransient(f.framing, h.key.Name, presenceEvent, h.watch.list(h.key.Name))...)
 		}
 	}
 	return dst

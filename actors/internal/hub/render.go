@@ -54,8 +54,8 @@ func tag(room, id string, data []byte) []byte {
 	return append(out, '}')
 }
 
-// renderAside renders an event that has no place in the room's order.
-func renderAside(f Framing, room, event string, data []byte) []byte {
+// renderTransient renders an event that has no place in the room's order.
+func renderTransient(f Framing, room, event string, data []byte) []byte {
 	if f == Tagged {
 		data = tag(room, "", data)
 	}
@@ -143,8 +143,8 @@ func AppendTime(dst []byte, ms int64) []byte {
 	return time.UnixMilli(ms).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
 }
 
-// Farewell returns the last bytes of a stream that is closed, but not because of its client.
-func Farewell() []byte { return sse.AppendRetry(nil, jitter()) }
+// ReconnectHint returns the last bytes of a stream that is closed, but not because of its client.
+func ReconnectHint() []byte { return sse.AppendRetry(nil, jitter()) }
 
 // Framing is the form in which a stream gets its events.
 type Framing uint8
@@ -170,4 +170,29 @@ func ExpiryNotice(end time.Time, left time.Duration) []byte {
 		ExpiredAt string `json:"expiredAt"`
 	}{at})
 	return sse.AppendEvent(nil, sse.Event{Name: "token-expired", Data: data, Retry: jitter()})
+}
+
+// endedRetry is the reconnection time of a stream that another stream has replaced, or that the
+// room has refused. Clients that do not handle these events reconnect only after that time.
+const endedRetry = time.Hour
+
+// appendReplaced appends event replaced. It is the last event of a stream whose user has opened
+// another one.
+func appendReplaced(dst []byte, user, by string) []byte {
+	data := mustJSON(struct {
+		User string `json:"user"`
+		By   string `json:"by"`
+	}{user, by})
+	return sse.AppendEvent(dst, sse.Event{Name: "replaced", Data: data, Retry: endedRetry})
+}
+
+// appendRefused appends event refused. It is the last event of a stream that the room's code has
+// refused.
+func appendRefused(dst []byte, room, reason, message string) []byte {
+	data := mustJSON(struct {
+		Room    string `json:"room"`
+		Error   string `json:"error"`
+		Message string `json:"message"`
+	}{room, reason, message})
+	return sse.AppendEvent(dst, sse.Event{Name: "refused", Data: data, Retry: endedRetry})
 }

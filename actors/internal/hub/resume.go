@@ -9,17 +9,52 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
+// resume appends event gap or reset, if a client with this id needs one. It returns the messages
+// that the client gets.
+func (h *hub) resume(out []byte, framing Framing, id persistence.Position) ([]byte, []*entry) {
+	w := h.windowWithHistory()
+	v := w.resumeAt(id)
+	switch v.outcome {
+	case resumeGap:
+		h.hubs.cfg.Gaps.Inc()
+		return appendGap(out, framing, h.key.Name, v.from, v.to, gapTrimmed), h.history
+	case resumeReset:
+		h.hubs.cfg.Resets.WithLabelValues(v.reason).Inc()
+		return appendReset(out, h.key.Name, w.last, v.reason), h.history
+	}
+	return out, h.after(v.after)
+}
+
+// windowWithHistory returns the window with the positions of the history.
+func (h *hub) windowWithHistory() *window {
+	w := h.window
+	for _, e := range h.history {
+		w.history = append(w.history, e.record.Position)
+	}
+	return &w
+}
+
+// after returns the kept messages that follow seq.
+func (h *hub) after(seq uint64) []*entry {
+	for i, e := range h.history {
+		if e.record.Seq > seq {
+			return h.history[i:]
+		}
+	}
+	return nil
+}
+
 // outcome says how a stream begins whose client has sent a last event id.
 type outcome uint8
 
 const (
-	resumeFrom  outcome = iota // with the messages after verdict.after; nothing is missing
-	resumeGap                  // verdict.lost messages are missing; then all that are kept
+	resumeFrom  outcome = iota // with the messages after resumePlan.after; nothing is missing
+	resumeGap                  // resumePlan.lost messages are missing; then all that are kept
 	resumeReset                // the id is not valid here; then all messages that are kept
 )
 
-// verdict is the result of the check of an id.
-type verdict struct {
+// resumePlan is the result of the check of an id.
+type resumePlan struct {
 	outcome outcome
 	after   uint64               // resumeFrom: the stream gets the messages after this seq
 	from    persistence.Position // resumeGap: the first message lost
@@ -48,19 +83,19 @@ func (w *window) first() uint64 {
 	return w.last.Seq + 1 - uint64(len(w.history))
 }
 
-// judge decides what a client gets whose last message was id. It has no side effects. An id is
+// resumeAt decides what a client gets whose last message was id. It has no side effects. An id is
 // valid only if the message with this seq was committed in this epoch. If messages are lost, their
 // seqs are used again, but with another epoch.
-func (w *window) judge(id persistence.Position) verdict {
+func (w *window) resumeAt(id persistence.Position) resumePlan {
 	first := w.first()
 	switch {
 	case !w.knows(id):
-		return verdict{outcome: resumeReset, reason: w.whyUnknown(id)}
+		return resumePlan{outcome: resumeReset, reason: w.whyUnknown(id)}
 	case id.Seq+1 >= first:
-		return verdict{outcome: resumeFrom, after: id.Seq}
+		return resumePlan{outcome: resumeFrom, after: id.Seq}
 	}
 	from, to := w.position(id.Seq+1, id.Epoch), w.position(first-1, id.Epoch)
-	return verdict{outcome: resumeGap, from: from, to: to, lost: to.Seq - id.Seq}
+	return resumePlan{outcome: resumeGap, from: from, to: to, lost: to.Seq - id.Seq}
 }
 
 // knows reports whether this room has given out the id, and the id still means the same message.

@@ -49,40 +49,40 @@ func TestJudge(t *testing.T) {
 		name string
 		w    *window
 		id   persistence.Position
-		want verdict
+		want resumePlan
 	}{
-		{"newest", trimmed, pos(9, 50), verdict{outcome: resumeFrom, after: 50}},
-		{"within", trimmed, pos(9, 45), verdict{outcome: resumeFrom, after: 45}},
-		{"oldest kept", trimmed, pos(9, 41), verdict{outcome: resumeFrom, after: 41}},
-		{"just before the kept", trimmed, pos(7, 40), verdict{outcome: resumeFrom, after: 40}},
-		{"one is gone", trimmed, pos(7, 39), verdict{outcome: resumeGap, from: pos(7, 40), to: pos(7, 40), lost: 1}},
-		{"many are gone", trimmed, pos(7, 1), verdict{outcome: resumeGap, from: pos(7, 2), to: pos(7, 40), lost: 39}},
-		{"before the first message", trimmed, pos(7, 0), verdict{outcome: resumeGap, from: pos(7, 1), to: pos(7, 40), lost: 40}},
-		{"ahead in this epoch", trimmed, pos(9, 51), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"ahead in a later epoch", trimmed, pos(10, 51), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"seq of another epoch", trimmed, pos(7, 45), verdict{outcome: resumeReset, reason: resetHistoryLost}},
-		{"an earlier life", trimmed, pos(3, 45), verdict{outcome: resumeReset, reason: resetHistoryLost}},
-		{"an epoch that never was", trimmed, pos(8, 45), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"an epoch that never was, trimmed seq", trimmed, pos(8, 3), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"across epochs", mixed, pos(7, 3), verdict{outcome: resumeFrom, after: 3}},
-		{"everything", mixed, pos(7, 0), verdict{outcome: resumeFrom, after: 0}},
-		{"zero of a later epoch", mixed, pos(9, 0), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"kept but older than the lineage", ancient, pos(7, 2), verdict{outcome: resumeFrom, after: 2}},
-		{"newest, older than the lineage", ancient, pos(7, 3), verdict{outcome: resumeFrom, after: 3}},
-		{"survived", reborn, pos(7, 44), verdict{outcome: resumeFrom, after: 44}},
-		{"did not survive", reborn, pos(7, 45), verdict{outcome: resumeReset, reason: resetHistoryLost}},
-		{"empty room", empty, pos(5, 0), verdict{outcome: resumeFrom, after: 0}},
-		{"empty room, earlier life", empty, pos(4, 0), verdict{outcome: resumeFrom, after: 0}},
-		{"empty room, a life that never was", empty, pos(3, 0), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"found empty in an earlier life, trimmed since", trimmed, pos(3, 0), verdict{outcome: resumeGap, from: pos(7, 1), to: pos(7, 40), lost: 40}},
-		{"found empty, first epochs forgotten", forgotten, pos(3, 0), verdict{outcome: resumeGap, from: pos(3, 1), to: pos(90, 5), lost: 5}},
-		{"empty room, ahead", empty, pos(5, 1), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"empty room, zero", empty, pos(0, 0), verdict{outcome: resumeReset, reason: resetUnknownID}},
-		{"far end", trimmed, pos(1<<64-1, 1<<64-1), verdict{outcome: resumeReset, reason: resetUnknownID}},
+		{"newest", trimmed, pos(9, 50), resumePlan{outcome: resumeFrom, after: 50}},
+		{"within", trimmed, pos(9, 45), resumePlan{outcome: resumeFrom, after: 45}},
+		{"oldest kept", trimmed, pos(9, 41), resumePlan{outcome: resumeFrom, after: 41}},
+		{"just before the kept", trimmed, pos(7, 40), resumePlan{outcome: resumeFrom, after: 40}},
+		{"one is gone", trimmed, pos(7, 39), resumePlan{outcome: resumeGap, from: pos(7, 40), to: pos(7, 40), lost: 1}},
+		{"many are gone", trimmed, pos(7, 1), resumePlan{outcome: resumeGap, from: pos(7, 2), to: pos(7, 40), lost: 39}},
+		{"before the first message", trimmed, pos(7, 0), resumePlan{outcome: resumeGap, from: pos(7, 1), to: pos(7, 40), lost: 40}},
+		{"ahead in this epoch", trimmed, pos(9, 51), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"ahead in a later epoch", trimmed, pos(10, 51), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"seq of another epoch", trimmed, pos(7, 45), resumePlan{outcome: resumeReset, reason: resetHistoryLost}},
+		{"an earlier life", trimmed, pos(3, 45), resumePlan{outcome: resumeReset, reason: resetHistoryLost}},
+		{"an epoch that never was", trimmed, pos(8, 45), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"an epoch that never was, trimmed seq", trimmed, pos(8, 3), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"across epochs", mixed, pos(7, 3), resumePlan{outcome: resumeFrom, after: 3}},
+		{"everything", mixed, pos(7, 0), resumePlan{outcome: resumeFrom, after: 0}},
+		{"zero of a later epoch", mixed, pos(9, 0), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"kept but older than the lineage", ancient, pos(7, 2), resumePlan{outcome: resumeFrom, after: 2}},
+		{"newest, older than the lineage", ancient, pos(7, 3), resumePlan{outcome: resumeFrom, after: 3}},
+		{"survived", reborn, pos(7, 44), resumePlan{outcome: resumeFrom, after: 44}},
+		{"did not survive", reborn, pos(7, 45), resumePlan{outcome: resumeReset, reason: resetHistoryLost}},
+		{"empty room", empty, pos(5, 0), resumePlan{outcome: resumeFrom, after: 0}},
+		{"empty room, earlier life", empty, pos(4, 0), resumePlan{outcome: resumeFrom, after: 0}},
+		{"empty room, a life that never was", empty, pos(3, 0), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"found empty in an earlier life, trimmed since", trimmed, pos(3, 0), resumePlan{outcome: resumeGap, from: pos(7, 1), to: pos(7, 40), lost: 40}},
+		{"found empty, first epochs forgotten", forgotten, pos(3, 0), resumePlan{outcome: resumeGap, from: pos(3, 1), to: pos(90, 5), lost: 5}},
+		{"empty room, ahead", empty, pos(5, 1), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"empty room, zero", empty, pos(0, 0), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
+		{"far end", trimmed, pos(1<<64-1, 1<<64-1), resumePlan{outcome: resumeReset, reason: resetUnknownID}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := tt.w.judge(tt.id); got != tt.want {
+			if got := tt.w.resumeAt(tt.id); got != tt.want {
 				t.Errorf("judge(%v) = %+v, want %+v", tt.id, got, tt.want)
 			}
 		})

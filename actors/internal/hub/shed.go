@@ -28,7 +28,7 @@ func (hs *Hubs) Shed() {
 	for _, c := range costs[:len(costs)/shedOneIn] {
 		c.hub.mu.Lock()
 		c.hub.shed = true
-		c.hub.sendAwayLocked(fanout.ReasonMemory)
+		c.hub.disconnectAllLocked(fanout.ReasonMemory)
 		c.hub.mu.Unlock()
 	}
 }

@@ -23,7 +23,7 @@ type Request struct {
 	Resume         bool                  // the client sent a last event id, valid or not
 	Replay         int                   // messages for a client without such an id; negative: all
 	Client, User   string                // as in Listener
-	Only           persistence.RoomKey   // the room that ends the user's older streams; zero for none
+	UserRoom       persistence.RoomKey   // the room that ends the user's older streams; zero for none
 	Presence       bool                  // the stream gets presence events
 	Expires        time.Time             // end of the stream, with a notice before; zero: never
 	TTL            time.Duration         // maximum duration of the stream; 0: no limit
@@ -32,9 +32,9 @@ type Request struct {
 	Closed         func()                // at the end or on Cancel; may be nil; must not block
 }
 
-// Waiting is a stream that waits for its connection. The caller has to call either Attach or
+// PendingStream is a stream that waits for its connection. The caller has to call either Attach or
 // Cancel, exactly once.
-type Waiting struct {
+type PendingStream struct {
 	session *session
 	opening []byte
 	from    uint64
@@ -44,26 +44,26 @@ type Waiting struct {
 
 // Subscribe prepares a stream: what the client gets first, and where in the feed the stream begins.
 // It waits for the owners of the rooms, until ctx ends.
-func (hs *Hubs) Subscribe(ctx context.Context, req *Request) (*Waiting, error) {
+func (hs *Hubs) Subscribe(ctx context.Context, req *Request) (*PendingStream, error) {
 	held := make([]*hub, len(req.Rooms))
 	for i, key := range req.Rooms {
 		held[i] = hs.acquire(key)
 	}
-	w, err := hs.takeAll(ctx, held, req)
+	w, err := hs.beginStream(ctx, held, req)
 	if err != nil {
 		for _, h := range held {
 			hs.release(h)
 		}
 		return nil, err
 	}
-	if req.Only != (persistence.RoomKey{}) {
-		w.session.only = hs.acquire(req.Only)
+	if req.UserRoom != (persistence.RoomKey{}) {
+		w.session.userHub = hs.acquire(req.UserRoom)
 	}
 	return w, nil
 }
 
-// takeAll waits until all rooms are live, and begins the stream at the same moment in all of them.
-func (hs *Hubs) takeAll(ctx context.Context, rooms []*hub, req *Request) (*Waiting, error) {
+// beginStream waits until all rooms are live, and begins the stream at the same moment in all of them.
+func (hs *Hubs) beginStream(ctx context.Context, rooms []*hub, req *Request) (*PendingStream, error) {
 	sorted := slices.Clone(rooms)
 	slices.SortFunc(sorted, func(a, b *hub) int {
 		return cmp.Or(cmp.Compare(a.key.Kind, b.key.Kind), cmp.Compare(a.key.Name, b.key.Name))
@@ -93,7 +93,7 @@ func (hs *Hubs) takeAll(ctx context.Context, rooms []*hub, req *Request) (*Waiti
 	defer unlock(sorted)
 	f := rooms[0].findFeed(rooms, req.Rooms, req)
 	f.refs++
-	return &Waiting{
+	return &PendingStream{
 		session: &session{
 			feed: f, closed: req.Closed,
 			subscriber: Listener{ID: req.ID, Client: req.Client, User: req.User, Since: time.Now().UnixMilli()},
@@ -142,8 +142,8 @@ func lockLive(sorted []*hub) bool {
 	return true
 }
 
-func unlock(os []*hub) {
-	for _, h := range os {
+func unlock(hubs []*hub) {
+	for _, h := range hubs {
 		h.mu.Unlock()
 	}
 }
@@ -216,25 +216,9 @@ func (f *feed) bookmark() string {
 	return f.bookmarkOf(positions)
 }
 
-// resume appends event gap or reset, if a client with this id needs one. It returns the messages
-// that the client gets.
-func (h *hub) resume(out []byte, framing Framing, id persistence.Position) ([]byte, []*entry) {
-	w := h.judgeWindow()
-	v := w.judge(id)
-	switch v.outcome {
-	case resumeGap:
-		h.hubs.cfg.Gaps.Inc()
-		return appendGap(out, framing, h.key.Name, v.from, v.to, gapTrimmed), h.history
-	case resumeReset:
-		h.hubs.cfg.Resets.WithLabelValues(v.reason).Inc()
-		return appendReset(out, h.key.Name, w.last, v.reason), h.history
-	}
-	return out, h.after(v.after)
-}
-
 // Attach gives the stream its connection, which belongs to the stream from now on. Head is the head
 // of an HTTP response. Attach does not block.
-func (s *Waiting) Attach(conn net.Conn, head []byte) {
+func (s *PendingStream) Attach(conn net.Conn, head []byte) {
 	ss := s.session
 	ss.hubs().cfg.Engine.Add(fanout.Spec{
 		Conn: conn, Head: head, Chunked: inChunks(head), First: s.opening, Log: ss.feed.log, From: s.from,
@@ -254,19 +238,19 @@ func inChunks(head []byte) bool {
 }
 
 // Cancel ends a subscription that has got no connection.
-func (s *Waiting) Cancel() {
+func (s *PendingStream) Cancel() {
 	s.session.feed.log.Release(s.from)
 	s.session.release()
 }
 
 // Undo is Cancel without a call of Request.Closed, as if Subscribe had failed.
-func (s *Waiting) Undo() {
+func (s *PendingStream) Undo() {
 	s.session.closed = nil
 	s.Cancel()
 }
 
 // Bytes returns the memory of what the stream begins with.
-func (s *Waiting) Bytes() int { return cap(s.opening) }
+func (s *PendingStream) Bytes() int { return cap(s.opening) }
 
 // session is an open stream of this node.
 type session struct {
@@ -274,7 +258,7 @@ type session struct {
 	feed       *feed
 	stream     *fanout.Stream // set before the session is in its feed
 	closed     func()         // may be nil
-	only       *hub           // hub of the user's room; nil if the user may have other streams
+	userHub    *hub           // hub of the user's room; nil if the user may have other streams
 	index      int            // in feed.sessions; guarded by the feed's mu
 }
 
@@ -287,8 +271,8 @@ func (ss *session) started(st *fanout.Stream) {
 	for _, h := range ss.feed.rooms {
 		h.join(ss)
 	}
-	if ss.only != nil {
-		ss.only.enter(ss)
+	if ss.userHub != nil {
+		ss.userHub.enter(ss)
 	}
 }
 
@@ -298,8 +282,8 @@ func (ss *session) StreamClosed(fanout.Reason) {
 	for _, h := range ss.feed.rooms {
 		h.leave(ss)
 	}
-	if ss.only != nil {
-		ss.only.quit(ss)
+	if ss.userHub != nil {
+		ss.userHub.quit(ss)
 	}
 	ss.release()
 }
@@ -310,8 +294,8 @@ func (ss *session) release() {
 	for _, h := range f.rooms {
 		h.hubs.release(h)
 	}
-	if ss.only != nil {
-		ss.only.hubs.release(ss.only)
+	if ss.userHub != nil {
+		ss.userHub.hubs.release(ss.userHub)
 	}
 	if ss.closed != nil {
 		ss.closed()

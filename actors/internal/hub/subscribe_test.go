@@ -39,8 +39,8 @@ func subscribeFromAnotherNode(t *testing.T) {
 		for _, p := range run(1, 1, last) {
 			s.History = append(s.History, persistence.Record{Position: p, Event: "broadcast", Data: []byte(`{}`)})
 		}
-		hubs.Take("a", key, Messages(s.History)) // in order: first the messages, then the answer
-		hubs.Take("a", key, s)
+		hubs.Receive("a", key, Messages(s.History)) // in order: first the messages, then the answer
+		hubs.Receive("a", key, s)
 	}
 	subscribe := func(lastEventID string) <-chan string {
 		opening := make(chan string, 1)

@@ -32,8 +32,8 @@ func (hs *Hubs) Wait(ctx context.Context, key persistence.RoomKey, after persist
 	}
 }
 
-// announceLocked wakes those who wait for a new message.
-func (h *hub) announceLocked() {
+// wakeWaitersLocked wakes those who wait for a new message.
+func (h *hub) wakeWaitersLocked() {
 	if h.news != nil {
 		close(h.news)
 		h.news = nil

@@ -9,8 +9,8 @@ import (
 	"github.com/parlor-sse/parlor/cluster/remoting"
 )
 
-// ContactEvery is the time between two heartbeats to another node.
-const ContactEvery = 200 * time.Millisecond
+// HeartbeatInterval is the time between two heartbeats to another node.
+const HeartbeatInterval = 200 * time.Millisecond
 
 const (
 	contactWithin = time.Second     // a node that is silent for longer is not reached directly
@@ -29,10 +29,10 @@ type contact struct {
 	reset   time.Time // when its streams were last ended because it was silent
 }
 
-// takeContact handles a heartbeat from another node.
-func (p *Peers) takeContact(node string, m remoting.Message) {
-	said := new(rpc.Contact)
-	if !p.unpack(node, m, said) {
+// receiveHeartbeat handles a heartbeat from another node.
+func (p *Peers) receiveHeartbeat(node string, m remoting.Message) {
+	msg := new(rpc.Contact)
+	if !p.decode(node, m, msg) {
 		return
 	}
 	now := time.Now()
@@ -43,8 +43,8 @@ func (p *Peers) takeContact(node string, m remoting.Message) {
 		c = &contact{mutual: now}
 		p.contacts[node] = c
 	}
-	c.heard, c.reaches, c.kinds = now, said.Reaches, said.Kinds
-	if said.Hears {
+	c.heard, c.reaches, c.kinds = now, msg.Reaches, msg.Kinds
+	if msg.Hears {
 		c.mutual, c.answers = now, true
 	}
 }
@@ -62,37 +62,37 @@ func (p *Peers) Reachable(node string) bool {
 // node.
 func (c *contact) direct() bool { return c.answers && time.Since(c.mutual) < contactWithin }
 
-// Greet sends a heartbeat to all nodes of the rings that count, and to nodes that were heard
+// SendHeartbeats sends a heartbeat to all nodes of the rings that count, and to nodes that were heard
 // recently, because they may be coming back. It looks for relays to the nodes that do not answer.
 // It ends the streams to nodes that have been silent for too long, because the network may have
 // lost what is on them, and TCP takes long to notice.
-func (p *Peers) Greet() {
+func (p *Peers) SendHeartbeats() {
 	v := p.cfg.View()
 	if v == nil {
 		return
 	}
 	p.mu.Lock()
-	greeted := map[string]bool{}
+	recipients := map[string]bool{}
 	for _, r := range v.Rings {
 		for _, m := range r.Members() {
-			greeted[m.Name] = m.Name != p.cfg.Node
+			recipients[m.Name] = m.Name != p.cfg.Node
 		}
 	}
 	var reached []string
 	for name, c := range p.contacts {
 		heard := time.Since(c.heard) < contactWithin
-		greeted[name] = greeted[name] || heard
+		recipients[name] = recipients[name] || heard
 		if c.direct() {
 			reached = append(reached, name)
 		}
 	}
 	hears := map[string]bool{}
-	for name, greet := range greeted {
+	for name, isRecipient := range recipients {
 		c := p.contacts[name]
 		switch {
-		case c == nil && greet:
+		case c == nil && isRecipient:
 			p.contacts[name] = &contact{mutual: time.Now()}
-		case c != nil && !greet:
+		case c != nil && !isRecipient:
 			delete(p.contacts, name)
 		case c != nil:
 			hears[name] = time.Since(c.heard) < contactWithin
@@ -106,8 +106,8 @@ func (p *Peers) Greet() {
 		p.cfg.Members.Suspect(name)
 		p.Reset(name)
 	}
-	for name, greet := range greeted {
-		if greet {
+	for name, isRecipient := range recipients {
+		if isRecipient {
 			p.send(name, contactService, &rpc.Contact{
 				Hears: hears[name], Reaches: reached[:min(len(reached), maxReached)], Kinds: p.cfg.Kinds,
 			})
@@ -144,18 +144,18 @@ func (p *Peers) silentLocked() []string {
 	return silent
 }
 
-// Ways returns, for each node that should be reached, the node through which it is reached: itself,
+// Routes returns, for each node that should be reached, the node through which it is reached: itself,
 // another one, or "" for none. A connection that was lost a moment ago still counts as direct.
-func (p *Peers) Ways() map[string]string {
+func (p *Peers) Routes() map[string]string {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	ways := make(map[string]string, len(p.contacts))
+	routes := make(map[string]string, len(p.contacts))
 	for name, c := range p.contacts {
-		if ways[name] = c.relay; time.Since(c.mutual) < brokenAfter {
-			ways[name] = name
+		if routes[name] = c.relay; time.Since(c.mutual) < brokenAfter {
+			routes[name] = name
 		}
 	}
-	return ways
+	return routes
 }
 
 // MissingKinds returns the kinds that some of the nodes in contact do not have, each with these

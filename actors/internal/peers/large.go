@@ -66,7 +66,7 @@ func (l *largeSender) queueLocked(q *largeQueue, m aboutRoom) {
 		}
 	}
 	if len(q.waiting) >= maxLarge {
-		l.peers.cfg.Metrics.CrowdedOut.Inc()
+		l.peers.cfg.Metrics.LargeDropped.Inc()
 		return
 	}
 	q.waiting = append(q.waiting, m)
@@ -79,7 +79,7 @@ func (l *largeSender) run(node string, q *largeQueue) {
 		if !ok {
 			return
 		}
-		p := packed(0, m.message())
+		p := encode(0, m.message())
 		if !l.peers.remote.To(node, largeService).Pass(p) {
 			l.lose(q)
 			continue

@@ -4,7 +4,6 @@
 package peers
 
 import (
-	"cmp"
 	"log/slog"
 	"sync"
 
@@ -56,11 +55,11 @@ type Config struct {
 
 // Metrics count what happens between nodes.
 type Metrics struct {
-	LinkBreaks  *prometheus.CounterVec // by end and reason
-	Refills     *prometheus.CounterVec // by reason
-	Undecoded   prometheus.Counter
-	Unaddressed prometheus.Counter
-	CrowdedOut  prometheus.Counter
+	LinkBreaks   *prometheus.CounterVec // by end and reason
+	Refills      *prometheus.CounterVec // by reason
+	Undecoded    prometheus.Counter
+	Unaddressed  prometheus.Counter
+	LargeDropped prometheus.Counter
 }
 
 // Peers exchanges messages with the other nodes. Its methods may be called from any goroutine. Only
@@ -89,12 +88,12 @@ func Open(cfg Config, reg prometheus.Registerer) (*Peers, error) {
 	p.remote, err = remoting.Open(cfg.Remote, map[string]remoting.Service{
 		roomService:    {Open: p.openRequests},
 		followService:  {Open: p.openFollow},
-		replicaService: {Open: takes(p.takeReplica)},
+		replicaService: {Open: takes(p.receiveReplica)},
 		largeService: {Open: takes(func(from string, m remoting.Message) {
 			p.large.arrived(m)
-			p.takeReplica(from, m)
+			p.receiveReplica(from, m)
 		})},
-		contactService: {Open: takes(p.takeContact), Direct: true},
+		contactService: {Open: takes(p.receiveHeartbeat), Direct: true},
 	})
 	if err != nil {
 		return nil, err
@@ -129,29 +128,29 @@ func (p *Peers) send(node, service string, m proto.Message) {
 		p.cfg.Metrics.Unaddressed.Inc()
 		return
 	}
-	p.remote.To(node, service).Send(packed(0, m))
+	p.remote.To(node, service).Send(encode(0, m))
 }
 
-// packed encodes a message for a stream. The result must not be changed.
-func packed(number uint64, m proto.Message) remoting.Message {
+// encode returns a message as a stream sends it. The result must not be changed.
+func encode(number uint64, m proto.Message) remoting.Message {
 	payload, err := rpc.Marshal(m)
 	if err != nil {
-		panic("peers: message not packed: " + err.Error()) // only possible above 2 GiB
+		panic("peers: message not encoded: " + err.Error()) // only possible above 2 GiB
 	}
 	return remoting.Message{Number: number, Payload: payload}
 }
 
-// unpack decodes a message from another node, and reports whether that was possible.
-func (p *Peers) unpack(from string, m remoting.Message, into proto.Message) bool {
+// decode reads a message from another node, and reports whether that was possible.
+func (p *Peers) decode(from string, m remoting.Message, into proto.Message) bool {
 	err := rpc.Unmarshal(m.Payload, into)
 	if err != nil {
-		p.Misunderstood(from, err)
+		p.ReportUndecoded(from, err)
 	}
 	return err == nil
 }
 
-// Misunderstood counts and logs a message that this program does not understand.
-func (p *Peers) Misunderstood(from string, err error) {
+// ReportUndecoded counts and logs a message that this program does not understand.
+func (p *Peers) ReportUndecoded(from string, err error) {
 	p.cfg.Metrics.Undecoded.Inc()
 	p.cfg.Logger.Warn("message of another node not understood", "peer", from, "err", err)
 }
@@ -170,99 +169,3 @@ func (i *inbox) Receive(m remoting.Message) bool {
 
 // Ended implements remoting.Receiver. The sender repeats what is important.
 func (i *inbox) Ended() {}
-
-// Request sends a request to a room at a node. If the stream to the node ends before the answer,
-// the answer is nil. A caller that no longer waits for the answer calls forget.
-func (p *Peers) Request(node string, m *rpc.Request, answer func(*rpc.Answer)) (forget func()) {
-	r := p.remote.To(node, roomService).Receiver().(*requestsOut)
-	r.mu.Lock()
-	ended := r.waiting == nil
-	if !ended {
-		r.last++
-		r.waiting[r.last] = answer
-	}
-	number := r.last
-	r.mu.Unlock()
-	if ended || !r.stream.Send(packed(number, m)) {
-		answer(nil)
-	}
-	return func() { r.take(number) }
-}
-
-func (p *Peers) openRequests(s *remoting.Stream) remoting.Receiver {
-	if s.Opened() {
-		return &requestsOut{peers: p, stream: s, waiting: make(map[uint64]func(*rpc.Answer))}
-	}
-	return &requestsIn{peers: p, stream: s}
-}
-
-// requestsOut are the requests from this node to rooms at another node.
-type requestsOut struct {
-	peers  *Peers
-	stream *remoting.Stream
-
-	mu      sync.Mutex
-	last    uint64                       // guarded by mu; number of the newest request
-	waiting map[uint64]func(*rpc.Answer) // guarded by mu; by request number; nil after the end
-}
-
-// take removes and returns the function that waits for an answer. It is nil if nobody waits.
-func (r *requestsOut) take(number uint64) func(*rpc.Answer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	answer := r.waiting[number]
-	delete(r.waiting, number)
-	return answer
-}
-
-// Receive implements remoting.Receiver. It passes on an answer.
-func (r *requestsOut) Receive(m remoting.Message) bool {
-	waits := r.take(m.Number)
-	if waits == nil {
-		return false
-	}
-	answer := new(rpc.Answer)
-	if !r.peers.unpack(r.stream.Node(), m, answer) {
-		answer = nil
-	}
-	waits(answer)
-	return true
-}
-
-// Ended implements remoting.Receiver. All requests that still wait get the answer nil.
-func (r *requestsOut) Ended() {
-	r.mu.Lock()
-	waiting := r.waiting
-	r.waiting = nil
-	r.mu.Unlock()
-	for _, answer := range waiting {
-		answer(nil)
-	}
-}
-
-// requestsIn are the requests from another node to rooms here.
-type requestsIn struct {
-	peers  *Peers
-	stream *remoting.Stream
-}
-
-// Receive implements remoting.Receiver.
-func (r *requestsIn) Receive(m remoting.Message) bool {
-	asked := new(rpc.Request)
-	if !r.peers.unpack(r.stream.Node(), m, asked) {
-		return true
-	}
-	room, invalid := asked.Room.Key(), error(nil)
-	if asked.GetFind() == nil { // all other requests are for one room
-		invalid = room.Validate()
-	}
-	if asked.Kind == nil || invalid != nil {
-		r.peers.Misunderstood(r.stream.Node(), cmp.Or(invalid, rpc.ErrUnknown))
-		return true
-	}
-	r.peers.cfg.Request(room, asked, func(a *rpc.Answer) { r.stream.Send(packed(m.Number, a)) })
-	return true
-}
-
-// Ended implements remoting.Receiver. Answers that come later are dropped.
-func (r *requestsIn) Ended() {}

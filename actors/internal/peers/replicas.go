@@ -35,7 +35,7 @@ func (p *Peers) SendReplicas(node string, room persistence.RoomKey, m func() *rp
 }
 
 func (p *Peers) sendReplicas(nodes []string, m aboutRoom) {
-	small := packed(0, m.message())
+	small := encode(0, m.message())
 	if len(small.Payload) > largeBytes {
 		p.sendLarge(nodes, m)
 		return
@@ -54,21 +54,21 @@ func (p *Peers) sendLarge(nodes []string, m aboutRoom) {
 // SendToReplica sends a small message to a node with replicas. The message may be lost.
 func (p *Peers) SendToReplica(node string, m *rpc.ToReplica) { p.send(node, replicaService, m) }
 
-// takeReplica receives a message for the replicas here.
-func (p *Peers) takeReplica(from string, m remoting.Message) {
-	said := new(rpc.ToReplica)
-	if !p.unpack(from, m, said) {
+// receiveReplica receives a message for the replicas here.
+func (p *Peers) receiveReplica(from string, m remoting.Message) {
+	msg := new(rpc.ToReplica)
+	if !p.decode(from, m, msg) {
 		return
 	}
-	r := said.GetReplicate()
+	r := msg.GetReplicate()
 	if r == nil {
-		p.cfg.Moved(from, said)
+		p.cfg.Moved(from, msg)
 		return
 	}
 	room := r.Room.Key()
 	message, err := r.Message()
 	if err = cmp.Or(err, room.Validate()); err != nil {
-		p.Misunderstood(from, err)
+		p.ReportUndecoded(from, err)
 		return
 	}
 	p.replicated(from, room, message)

@@ -193,7 +193,7 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 	// This is committed if the call ends the room. It is computed with a copy, because the storage
 	// itself belongs to the runner.
 	var items []persistence.Item
-	eachItem(r.run.settled(), alarmPrefix, func(name string, value []byte) bool {
+	eachItem(r.run.currentStorage(), alarmPrefix, func(name string, value []byte) bool {
 		items = append(items, persistence.Item{Key: alarmPrefix + name, Value: value})
 		return true
 	})
@@ -202,7 +202,7 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 	after.putAlarm(name, due.retry(most, time.Now()))
 	return &task{
 		name:    "alarm",
-		instead: after.change(),
+		onCrash: after.change(),
 		call: func(t *Turn) error {
 			if t.alarm != a {
 				t.outcome = "stale"
@@ -215,7 +215,7 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 				return nil
 			}
 			if t.run.has.Alarm == nil { // the program has changed since it was set
-				t.run.log.Warn("alarm of room removed, as its kind has no use for one")
+				t.run.log.Warn("alarm of room removed, because its behaviour has no Alarm method")
 				return nil
 			}
 			t.durable, t.outcome = true, "done"
@@ -231,8 +231,8 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 			}
 			return nil
 		},
-		after: func(r *room, e ended) {
-			if e.dead {
+		after: func(r *room, e taskResult) {
+			if e.crashed {
 				logAlarm(r.run.log, name, due, most, e.err)
 			}
 			if r.alarmRuns = false; r.alarm != a {
@@ -240,7 +240,7 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 			}
 			if e.err == nil {
 				r.cfg.Metrics.Alarms.WithLabelValues(e.turn.outcome).Inc()
-				r.conclude(e, nil)
+				r.endTurn(e, nil)
 			}
 		},
 	}

@@ -14,18 +14,18 @@ import (
 // announcer tells the room's code and the sinks about each stream that opens or ends. It does so
 // once, even if the room gets a new owner, because the room stores which streams were announced.
 type announcer struct {
-	room    *room
-	told    map[string]map[uint64]*hub.Listener // announced or in the queue; nil if unused
-	missing map[string]time.Time                // hubs that are not attached, and since when
-	timer   timer                               // checks whether they came back
+	room      *room
+	announced map[string]map[uint64]*hub.Listener // announced or in the queue; nil if unused
+	missing   map[string]time.Time                // hubs that are not attached, and since when
+	timer     timer                               // checks whether they came back
 }
 
 // open begins with the streams that earlier owners have announced.
 func (a *announcer) open(s *persistence.Storage) {
-	a.told, a.missing = make(map[string]map[uint64]*hub.Listener), make(map[string]time.Time)
-	eachTold(s, func(s *Subscriber) { a.at(s.Node)[s.ID] = &s.Listener })
-	for node := range a.told {
-		a.lookFor(node)
+	a.announced, a.missing = make(map[string]map[uint64]*hub.Listener), make(map[string]time.Time)
+	eachAnnounced(s, func(s *Subscriber) { a.at(s.Node)[s.ID] = &s.Listener })
+	for node := range a.announced {
+		a.awaitHub(node)
 	}
 	for node := range a.room.hubs {
 		a.announce(node)
@@ -33,38 +33,38 @@ func (a *announcer) open(s *persistence.Storage) {
 }
 
 func (a *announcer) at(node string) map[uint64]*hub.Listener {
-	if a.told[node] == nil {
-		a.told[node] = make(map[uint64]*hub.Listener)
+	if a.announced[node] == nil {
+		a.announced[node] = make(map[uint64]*hub.Listener)
 	}
-	return a.told[node]
+	return a.announced[node]
 }
 
 // announce announces how the streams at a hub differ from those that were announced before.
 func (a *announcer) announce(node string) {
-	if a.told == nil {
+	if a.announced == nil {
 		return
 	}
-	told, there := a.at(node), a.room.streams[node]
-	for id, l := range told {
-		if there[id] == nil {
-			delete(told, id)
+	announced, atNode := a.at(node), a.room.streams[node]
+	for id, l := range announced {
+		if atNode[id] == nil {
+			delete(announced, id)
 			a.room.begin(disconnectTask(&hub.Person{Listener: *l, Node: node}))
 		}
 	}
-	for id, l := range there {
-		if told[id] == nil {
-			told[id] = l
+	for id, l := range atNode {
+		if announced[id] == nil {
+			announced[id] = l
 			a.room.begin(connectTask(&hub.Person{Listener: *l, Node: node}))
 		}
 	}
-	if len(told) == 0 {
-		delete(a.told, node)
+	if len(announced) == 0 {
+		delete(a.announced, node)
 	}
 }
 
-// lookFor begins to wait for a hub, if it is not attached.
-func (a *announcer) lookFor(node string) {
-	if len(a.told[node]) == 0 {
+// awaitHub begins to wait for a hub, if it is not attached.
+func (a *announcer) awaitHub(node string) {
+	if len(a.announced[node]) == 0 {
 		return
 	}
 	if _, attached := a.room.hubs[node]; attached {
@@ -72,7 +72,7 @@ func (a *announcer) lookFor(node string) {
 	}
 	a.missing[node] = time.Now()
 	if !a.timer.runs() {
-		a.timer.after(awayLook, a.giveUp)
+		a.timer.after(awayPoll, a.giveUp)
 	}
 }
 
@@ -87,12 +87,12 @@ func (a *announcer) giveUp() {
 		}
 	}
 	if len(a.missing) > 0 {
-		a.timer.after(awayLook, a.giveUp)
+		a.timer.after(awayPoll, a.giveUp)
 	}
 }
 
-// found notes that a hub is attached.
-func (a *announcer) found(node string) { delete(a.missing, node) }
+// hubAttached notes that a hub is attached.
+func (a *announcer) hubAttached(node string) { delete(a.missing, node) }
 
 // Subscriber is a stream that the room's code was told about.
 type Subscriber struct {
@@ -116,7 +116,7 @@ func (r *room) beforeConnect(m message, a *rpc.Admit) {
 	}
 	s := &Subscriber{Person: a.Subscriber.Person()}
 	r.submit(&task{
-		name: "before connect", again: m, request: q,
+		name: "before connect", original: m, request: q,
 		call:  func(t *Turn) error { return t.call(func() error { return t.run.behaviour.BeforeConnect(t, s) }) },
 		after: (*room).requestDone,
 	})
@@ -130,10 +130,10 @@ func connectTask(p *hub.Person) *task {
 	item := s.item()
 	return &task{
 		name:    "connect",
-		instead: &persistence.Change{Puts: []persistence.Item{item}},
+		onCrash: &persistence.Change{Puts: []persistence.Item{item}},
 		call: func(t *Turn) error {
 			t.put(item.Key, item.Value)
-			if err := t.tell(t.run.behaviour.Connect, s); err != nil {
+			if err := t.callWith(t.run.behaviour.Connect, s); err != nil {
 				t.put(item.Key, item.Value)
 				if no, ok := errors.AsType[*rpc.Refusal](err); ok {
 					to := hub.Target{Node: p.Node, Stream: p.ID}
@@ -143,7 +143,7 @@ func connectTask(p *hub.Person) *task {
 			t.addEvents(true, p)
 			return nil
 		},
-		after: (*room).told,
+		after: (*room).announceDone,
 	}
 }
 
@@ -152,26 +152,26 @@ func disconnectTask(p *hub.Person) *task {
 	key := (&Subscriber{Person: *p}).item().Key
 	return &task{
 		name:    "disconnect",
-		instead: &persistence.Change{Deletes: []string{key}},
+		onCrash: &persistence.Change{Deletes: []string{key}},
 		call: func(t *Turn) error {
 			s := t.subscriber(p.Node, p.ID)
 			if s == nil {
 				s = &Subscriber{Person: *p}
 			}
 			t.remove(key)
-			if err := t.tell(t.run.behaviour.Disconnect, s); err != nil {
+			if err := t.callWith(t.run.behaviour.Disconnect, s); err != nil {
 				t.remove(key)
 			}
 			t.addEvents(false, p)
 			return nil
 		},
-		after: (*room).told,
+		after: (*room).announceDone,
 	}
 }
 
-// tell calls a function of the room's code for a stream, if there is one. After an error, all that
+// callWith calls a function of the room's code for a stream, if there is one. After an error, all that
 // the turn did is undone.
-func (t *Turn) tell(code func(*Turn, *Subscriber) error, s *Subscriber) error {
+func (t *Turn) callWith(code func(*Turn, *Subscriber) error, s *Subscriber) error {
 	if code == nil {
 		return nil
 	}
@@ -185,11 +185,11 @@ func (t *Turn) tell(code func(*Turn, *Subscriber) error, s *Subscriber) error {
 	return err
 }
 
-// told handles the result of connectTask and disconnectTask.
-func (r *room) told(e ended) {
+// announceDone handles the result of connectTask and disconnectTask.
+func (r *room) announceDone(e taskResult) {
 	r.logFailure(e)
 	if e.err == nil {
-		r.conclude(e, nil)
+		r.endTurn(e, nil)
 	}
 }
 
@@ -202,17 +202,17 @@ const (
 )
 
 // addEvents adds the events for sinks about a stream that opened or ended.
-func (t *Turn) addEvents(came bool, p *hub.Person) {
+func (t *Turn) addEvents(opened bool, p *hub.Person) {
 	switch {
-	case !t.run.tellsOutside:
-	case came:
-		if countItems(t.storage, toldPrefix, 2) == 1 {
+	case !t.run.hasHooks:
+	case opened:
+		if countItems(t.storage, announcedPrefix, 2) == 1 {
 			t.addEvent(Occupied, nil)
 		}
 		t.addEvent(Joined, p)
 	default:
 		t.addEvent(Left, p)
-		if countItems(t.storage, toldPrefix, 1) == 0 {
+		if countItems(t.storage, announcedPrefix, 1) == 0 {
 			t.addEvent(Vacated, nil)
 		}
 	}
@@ -224,7 +224,7 @@ func (t *Turn) addEvent(name string, p *hub.Person) {
 	}
 	data, err := t.run.cfg.Event(name, t.run.key, p)
 	if err != nil { // impossible, because names of clients and nodes are short and valid
-		t.run.log.Error("event about a room not told outside", "event", name, "err", err)
+		t.run.log.Error("event about a room not sent to the sinks", "event", name, "err", err)
 		return
 	}
 	t.out.events = append(t.out.events, event{name: name, data: data})
@@ -244,11 +244,11 @@ func (s *Subscriber) item() persistence.Item {
 		parts = append(binary.AppendUvarint(parts, uint64(len(s.Data))), s.Data...)
 	}
 	value := append(binary.BigEndian.AppendUint64(nil, since), parts...)
-	return persistence.Item{Key: toldKey(s.Node, s.ID), Value: append(value, s.Client...)}
+	return persistence.Item{Key: announcedKey(s.Node, s.ID), Value: append(value, s.Client...)}
 }
 
-func toldKey(node string, id uint64) string {
-	return string(binary.BigEndian.AppendUint64([]byte(toldPrefix+node+"\x00"), id))
+func announcedKey(node string, id uint64) string {
+	return string(binary.BigEndian.AppendUint64([]byte(announcedPrefix+node+"\x00"), id))
 }
 
 // Flags in the time of an item say whether it has a user, and whether it has data.
@@ -257,8 +257,8 @@ const (
 	withData = 1 << 62
 )
 
-// readTold decodes what item has returned. The key is given without its prefix.
-func readTold(key string, value []byte) (s *Subscriber, ok bool) {
+// decodeAnnounced decodes what item has returned. The key is given without its prefix.
+func decodeAnnounced(key string, value []byte) (s *Subscriber, ok bool) {
 	node, id, found := strings.Cut(key, "\x00")
 	if !found || len(id) != 8 || len(value) < 8 {
 		return nil, false
@@ -290,10 +290,10 @@ func readTold(key string, value []byte) (s *Subscriber, ok bool) {
 	return s, true
 }
 
-// eachTold calls f for every stream that was announced.
-func eachTold(s *persistence.Storage, f func(*Subscriber)) {
-	eachItem(s, toldPrefix, func(key string, value []byte) bool {
-		if s, ok := readTold(key, value); ok {
+// eachAnnounced calls f for every stream that was announced.
+func eachAnnounced(s *persistence.Storage, f func(*Subscriber)) {
+	eachItem(s, announcedPrefix, func(key string, value []byte) bool {
+		if s, ok := decodeAnnounced(key, value); ok {
 			f(s)
 		}
 		return true
@@ -302,11 +302,11 @@ func eachTold(s *persistence.Storage, f func(*Subscriber)) {
 
 // subscriber returns a stream that was announced, or nil.
 func (t *Turn) subscriber(node string, id uint64) *Subscriber {
-	key := toldKey(node, id)
+	key := announcedKey(node, id)
 	value, ok := t.storage.Get(key)
 	if !ok {
 		return nil
 	}
-	s, _ := readTold(key[len(toldPrefix):], value)
+	s, _ := decodeAnnounced(key[len(announcedPrefix):], value)
 	return s
 }

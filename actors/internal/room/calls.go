@@ -70,7 +70,7 @@ func (cs *calls) send(list []*call) {
 		}
 		cs.waiting[to] = append(waiting, c)
 		if len(waiting) == 0 {
-			cs.make(to, c)
+			cs.start(to, c)
 		}
 	}
 }
@@ -96,15 +96,15 @@ const (
 	lastCallPause  = 10 * time.Second
 )
 
-// make makes a call and passes the answer to the room. If the call is stored and has no function
+// start makes a call and passes the answer to the room. If the call is stored and has no function
 // for its answer, it is repeated until it is answered.
-func (cs *calls) make(to persistence.RoomKey, c *call) {
+func (cs *calls) start(to persistence.RoomKey, c *call) {
 	r := cs.room
-	insists := c.stored != nil && c.then == nil
+	repeats := c.stored != nil && c.then == nil
 	go func() {
 		for pause := firstCallPause; ; pause = min(2*pause, lastCallPause) {
 			answer, err := r.cfg.Ask(r.run.ctx, &rpc.Request{Room: rpc.KeyOf(to), Kind: &rpc.Request_Call{Call: c.request}})
-			if !insists || !unanswered(err) || !sleep(r.run.ctx, pause) {
+			if !repeats || !unanswered(err) || !sleep(r.run.ctx, pause) {
 				r.do(func() { cs.answered(to, c, answer.GetReply(), err) })
 				return
 			}
@@ -142,14 +142,14 @@ func (cs *calls) answered(to persistence.RoomKey, c *call, reply *rpc.Reply, err
 	if cs.waiting[to] = rest; len(rest) == 0 {
 		delete(cs.waiting, to)
 	} else {
-		cs.make(to, rest[0])
+		cs.start(to, rest[0])
 	}
 	if c.then != nil {
 		r.begin(answerTask(c, reply, err))
 		return
 	}
 	if c.stored != nil && err != nil {
-		r.run.log.Warn("call that an alarm made was not answered as it should", "to", to, "err", err)
+		r.run.log.Warn("a call that an alarm made has failed", "to", to, "err", err)
 	}
 	r.outbox.Answered(c.stored)
 }
@@ -166,10 +166,10 @@ func answerTask(c *call, reply *rpc.Reply, err error) *task {
 				return nil
 			})
 		},
-		after: func(r *room, e ended) {
+		after: func(r *room, e taskResult) {
 			if e.err == nil {
 				r.outbox.Answered(c.stored)
-				r.conclude(e, nil)
+				r.endTurn(e, nil)
 			}
 		},
 	}

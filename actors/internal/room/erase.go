@@ -35,12 +35,12 @@ func (t *Turn) Erase(ids []string) error {
 	if err != nil {
 		return err
 	}
-	told := map[string]any{"ids": ids}
+	notice := map[string]any{"ids": ids}
 	if len(ids) == 0 {
 		t.forgetErased(newest.Seq + 1)
 		t.put(eraseAll, binary.BigEndian.AppendUint64(nil, newest.Seq))
 		t.out.erase.Through = newest.Seq
-		told = map[string]any{"through": newest.String()}
+		notice = map[string]any{"through": newest.String()}
 	}
 	var seqs []uint64
 	for _, id := range ids {
@@ -58,7 +58,7 @@ func (t *Turn) Erase(ids []string) error {
 	}
 	t.touched = true
 	t.out.erase.Seqs = append(t.out.erase.Seqs, seqs...)
-	data, err := Marshal(told, t.run.cfg.Limits.Message)
+	data, err := Marshal(notice, t.run.cfg.Limits.Message)
 	if err != nil {
 		return err
 	}

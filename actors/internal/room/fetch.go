@@ -32,7 +32,7 @@ func (r *room) fetch(m message, c *rpc.Call) {
 		return
 	}
 	r.submit(&task{
-		name: "fetch", again: m, request: q,
+		name: "fetch", original: m, request: q,
 		call:  func(t *Turn) error { return t.fetch(q, c) },
 		after: (*room).requestDone,
 	})
@@ -81,7 +81,7 @@ func (q *request) stored(cfg *Config) []byte {
 }
 
 // repliedBefore returns the answer to a call that was made before.
-func repliedBefore(e *persistence.KeyEntry, by naming) *rpc.Answer {
+func repliedBefore(e *persistence.KeyEntry, by dedupKind) *rpc.Answer {
 	reply, err := rpc.StoredReply(e.Answer)
 	if err != nil {
 		return rpc.Failed(rpc.ErrAnswerLost)
@@ -258,7 +258,7 @@ func (r *room) hold(q *request) {
 	}
 	r.held[q] = time.Now()
 	if q.entry != nil {
-		r.asking[q.entry.Hash] = q // if it is repeated, both get the same answer
+		r.inProgress[q.entry.Hash] = q // if it is repeated, both get the same answer
 	}
 }
 
@@ -269,7 +269,7 @@ func (r *room) unhold(q *request) bool {
 	delete(r.held, q)
 	r.run.holding.Add(-1)
 	if q.entry != nil {
-		delete(r.asking, q.entry.Hash)
+		delete(r.inProgress, q.entry.Hash)
 	}
 	return true
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// naming says what identifies a request. A room remembers the requests that it has done, so that
-// none is done twice. For each naming there is a separate list, with its own slots.
-type naming uint8
+// dedupKind says what identifies a request. A room remembers the requests that it has done, so that
+// none is done twice. For each kind there is a separate list, with its own slots.
+type dedupKind uint8
 
 const (
-	byRetry  naming = iota // a random name, with which a node can repeat its request; or none
-	byKey                  // its Idempotency-Key
-	bySource               // its place in a source, such as a partition; one entry for each source
+	byRetry  dedupKind = iota // a random name, with which a node can repeat its request; or none
+	byKey                     // its Idempotency-Key
+	bySource                  // its offset in a source, such as a partition; one entry for each source
 )
 
 // How much is remembered. Of Idempotency-Keys, these are the newest minKeys at any age, and all
@@ -40,8 +40,8 @@ const (
 // This does not compile if a room could remember more than its replicas accept.
 const _ = uint(replication.MaxKeys - firstSource - maxSources)
 
-// namingOf returns the naming of an entry that has a slot.
-func namingOf(e *persistence.KeyEntry) naming {
+// dedupKindOf returns the kind of an entry that has a slot.
+func dedupKindOf(e *persistence.KeyEntry) dedupKind {
 	switch {
 	case e.Slot >= firstSource:
 		return bySource
@@ -54,7 +54,7 @@ func namingOf(e *persistence.KeyEntry) naming {
 // keys are the requests that a room remembers.
 type keys struct {
 	byHash    map[[16]byte]*persistence.KeyEntry
-	lists     [3][]*persistence.KeyEntry // by naming, each sorted by age
+	lists     [3][]*persistence.KeyEntry // by kind, each sorted by age
 	nextRetry uint32                     // slot, from firstRetry
 	answers   int                        // bytes of the answers that are remembered
 }
@@ -62,7 +62,7 @@ type keys struct {
 func newKeys(entries []persistence.KeyEntry) *keys {
 	k := &keys{byHash: make(map[[16]byte]*persistence.KeyEntry, len(entries))}
 	for i := range entries {
-		list := &k.lists[namingOf(&entries[i])]
+		list := &k.lists[dedupKindOf(&entries[i])]
 		*list = append(*list, &entries[i])
 	}
 	for _, list := range k.lists {
@@ -91,10 +91,10 @@ func (k *keys) exhausted(underWay int, now int64) bool {
 // find returns what is remembered under a hash, or nil.
 func (k *keys) find(hash [16]byte) *persistence.KeyEntry { return k.byHash[hash] }
 
-// place gives an entry a slot: a new one, or that of the oldest entry if the room may forget that.
+// assignSlot gives an entry a slot: a new one, or that of the oldest entry if the room may forget that.
 // Otherwise it returns ErrKeysExhausted. Each source has only one slot. The entry is not remembered
 // until add.
-func (k *keys) place(e *persistence.KeyEntry, by naming) error {
+func (k *keys) assignSlot(e *persistence.KeyEntry, by dedupKind) error {
 	list := k.lists[by]
 	n := len(list)
 	switch by {
@@ -121,9 +121,9 @@ func (k *keys) place(e *persistence.KeyEntry, by naming) error {
 	return nil
 }
 
-// add remembers an entry that place has given a slot, and forgets the entry that had this slot.
+// add remembers an entry that assignSlot has given a slot, and forgets the entry that had this slot.
 func (k *keys) add(e *persistence.KeyEntry) {
-	by := namingOf(e)
+	by := dedupKindOf(e)
 	list := &k.lists[by]
 	switch {
 	case by == byRetry:
@@ -156,7 +156,7 @@ func (k *keys) forget(list *[]*persistence.KeyEntry, i int) {
 
 // replace replaces an entry by another one with the same name.
 func (k *keys) replace(old, e *persistence.KeyEntry) {
-	list := k.lists[namingOf(e)]
+	list := k.lists[dedupKindOf(e)]
 	if i := slices.Index(list, old); i >= 0 {
 		list[i] = e
 		k.byHash[e.Hash] = e
@@ -166,7 +166,7 @@ func (k *keys) replace(old, e *persistence.KeyEntry) {
 
 // publishEntry returns what identifies a message, and the entry for it, or nil if the message has
 // no name.
-func publishEntry(p *rpc.Publish, now int64) (*persistence.KeyEntry, naming) {
+func publishEntry(p *rpc.Publish, now int64) (*persistence.KeyEntry, dedupKind) {
 	switch {
 	case p.Source != "":
 		e := &persistence.KeyEntry{Hash: hash("\x00", p.Source), Time: now} // no key has this hash
@@ -179,7 +179,7 @@ func publishEntry(p *rpc.Publish, now int64) (*persistence.KeyEntry, naming) {
 }
 
 // callEntry does the same for a call.
-func callEntry(c *rpc.Call, now int64) (*persistence.KeyEntry, naming) {
+func callEntry(c *rpc.Call, now int64) (*persistence.KeyEntry, dedupKind) {
 	if c.Key != "" {
 		body := hash(c.Method, "\x00", c.Target, "\x00", string(c.Body))
 		return &persistence.KeyEntry{Hash: hash(c.Key), Body: body, Time: now}, byKey
@@ -204,11 +204,11 @@ func hash(parts ...string) [16]byte {
 	return [16]byte(h.Sum(nil))
 }
 
-// wasRead reports whether the place in a source that e names was read before. Before is the newest
-// entry of the source. Older places count as read for keyAge, and the last minKeys places also
+// wasRead reports whether the offset in a source that e names was read before. Before is the newest
+// entry of the source. Older offsets count as read for keyAge, and the last minKeys offsets also
 // after that. So a source that is read again from its beginning, after some time, is published
 // again.
 func wasRead(before, e *persistence.KeyEntry) bool {
-	newest, place := binary.BigEndian.Uint64(before.Body[:]), binary.BigEndian.Uint64(e.Body[:])
-	return place <= newest && (before.Time+keyAge.Milliseconds() >= e.Time || newest-place < minKeys)
+	newest, offset := binary.BigEndian.Uint64(before.Body[:]), binary.BigEndian.Uint64(e.Body[:])
+	return offset <= newest && (before.Time+keyAge.Milliseconds() >= e.Time || newest-offset < minKeys)
 }

@@ -13,7 +13,7 @@ func TestKeysAreRemembered(t *testing.T) {
 	now := int64(1_000_000)
 	add := func(n int) error {
 		e := &persistence.KeyEntry{Hash: hash(fmt.Sprint(n)), At: persistence.Position{Seq: uint64(n)}, Time: now}
-		if err := k.place(e, byKey); err != nil {
+		if err := k.assignSlot(e, byKey); err != nil {
 			return err
 		}
 		k.add(e)
@@ -58,7 +58,7 @@ func TestSourcesAreRemembered(t *testing.T) {
 	add := func(source string, offset uint64) {
 		t.Helper()
 		e := entry(source, offset)
-		if err := k.place(e, bySource); err != nil {
+		if err := k.assignSlot(e, bySource); err != nil {
 			t.Fatal(err)
 		}
 		k.add(e)

@@ -13,7 +13,7 @@ import (
 // earlier, at the next check.
 const (
 	awayTimeout = 5 * time.Second
-	awayLook    = 500 * time.Millisecond
+	awayPoll    = 500 * time.Millisecond
 )
 
 // givenUp reports whether the room no longer waits for a hub that has detached, or that never
@@ -32,26 +32,26 @@ type presence struct {
 	timer timer // checks hubs that are away; runs while there are some
 }
 
-// news says which streams have opened and ended.
-type news struct{ came, went []hub.Person }
+// presenceDiff says which streams have opened and ended.
+type presenceDiff struct{ joined, left []hub.Person }
 
-// newsOf returns how a hub's streams differ from those that it had before.
-func newsOf(node string, before, after map[uint64]*hub.Listener) (n news) {
+// changesBetween returns how a hub's streams differ from those that it had before.
+func changesBetween(node string, before, after map[uint64]*hub.Listener) (n presenceDiff) {
 	for id, l := range after {
 		if before[id] == nil {
-			n.came = append(n.came, hub.Person{Listener: *l, Node: node})
+			n.joined = append(n.joined, hub.Person{Listener: *l, Node: node})
 		}
 	}
 	for id, l := range before {
 		if after[id] == nil {
-			n.went = append(n.went, hub.Person{Listener: *l, Node: node})
+			n.left = append(n.left, hub.Person{Listener: *l, Node: node})
 		}
 	}
 	return n
 }
 
-// newsIn returns what is new in a message from a hub.
-func (s *subscribers) newsIn(m *hub.StreamChanges) (n news) {
+// changesIn returns what is new in a message from a hub.
+func (s *subscribers) changesIn(m *hub.StreamChanges) (n presenceDiff) {
 	before := s.streams[m.Node]
 	if gone, ok := s.away[m.Node]; ok {
 		before = gone.streams
@@ -61,16 +61,16 @@ func (s *subscribers) newsIn(m *hub.StreamChanges) (n news) {
 		for _, l := range m.Joins {
 			after[l.ID] = l
 		}
-		return newsOf(m.Node, before, after)
+		return changesBetween(m.Node, before, after)
 	}
 	for _, l := range m.Joins {
 		if before[l.ID] == nil {
-			n.came = append(n.came, hub.Person{Listener: *l, Node: m.Node})
+			n.joined = append(n.joined, hub.Person{Listener: *l, Node: m.Node})
 		}
 	}
 	for _, id := range m.Leaves {
 		if l := before[id]; l != nil {
-			n.went = append(n.went, hub.Person{Listener: *l, Node: m.Node})
+			n.left = append(n.left, hub.Person{Listener: *l, Node: m.Node})
 		}
 	}
 	return n
@@ -89,41 +89,41 @@ func (s *subscribers) known() (streams map[string]map[uint64]*hub.Listener, n in
 	return streams, n
 }
 
-// tell sends the news to the hubs that watch the room. Asks is the node of a hub that wants the
+// send sends the changes to the hubs that watch the room. WantsList is the node of a hub that wants the
 // whole list; it may be empty.
-func (p *presence) tell(n news, asks string) {
+func (p *presence) send(n presenceDiff, wantsList string) {
 	r := p.room
 	if len(r.watching) == 0 {
 		return
 	}
-	slices.SortFunc(n.came, hub.ComparePeople)
-	slices.SortFunc(n.went, hub.ComparePeople)
-	fresh := tooMany(n.came) || tooMany(n.went)
+	slices.SortFunc(n.joined, hub.ComparePeople)
+	slices.SortFunc(n.left, hub.ComparePeople)
+	fresh := tooMany(n.joined) || tooMany(n.left)
 	_, count := r.known()
 	var list *hub.Presence
 	for node := range r.watching {
 		link, attached := r.hubs[node]
 		switch {
 		case !attached:
-		case fresh || node == asks:
+		case fresh || node == wantsList:
 			if list == nil {
-				list = r.everybody()
+				list = r.presenceList()
 			}
 			r.toHub(node, link, *list)
 		default:
-			if len(n.went) > 0 {
-				r.toHub(node, link, hub.Presence{Change: hub.Left, People: n.went, Count: count - len(n.came)})
+			if len(n.left) > 0 {
+				r.toHub(node, link, hub.Presence{Change: hub.Left, People: n.left, Count: count - len(n.joined)})
 			}
-			if len(n.came) > 0 {
-				r.toHub(node, link, hub.Presence{Change: hub.Joined, People: n.came, Count: count})
+			if len(n.joined) > 0 {
+				r.toHub(node, link, hub.Presence{Change: hub.Joined, People: n.joined, Count: count})
 			}
 		}
 	}
 }
 
-// everybody returns the list of who is on the room. If one event has no space for all, some are
+// presenceList returns the list of who is on the room. If one event has no space for all, some are
 // missing.
-func (r *room) everybody() *hub.Presence {
+func (r *room) presenceList() *hub.Presence {
 	streams, count := r.known()
 	people, all := somePeople(streams, hub.MaxPresence, maxPresenceBytes)
 	if !all {
@@ -132,7 +132,7 @@ func (r *room) everybody() *hub.Presence {
 	return &hub.Presence{Change: hub.Listed, People: people, Count: count, More: !all}
 }
 
-// tooMany reports whether there is so much news that hubs get a new list instead.
+// tooMany reports whether there are so many changes that hubs get a new list instead.
 func tooMany(people []hub.Person) bool {
 	bytes := 0
 	for i := range people {
@@ -144,7 +144,7 @@ func tooMany(people []hub.Person) bool {
 // awaitAbsent starts the timer for hubs that are away, if there are any.
 func (p *presence) awaitAbsent() {
 	if len(p.room.away) > 0 && !p.timer.runs() {
-		p.timer.after(awayLook, p.giveUp)
+		p.timer.after(awayPoll, p.giveUp)
 	}
 }
 
@@ -154,7 +154,7 @@ func (p *presence) giveUp() {
 	for node, gone := range r.away {
 		if r.givenUp(node, gone.since) {
 			delete(r.away, node)
-			p.tell(newsOf(node, gone.streams, r.streams[node]), "")
+			p.send(changesBetween(node, gone.streams, r.streams[node]), "")
 		}
 	}
 	p.awaitAbsent()

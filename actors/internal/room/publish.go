@@ -1,8 +1,6 @@
 package room
 
 import (
-	"slices"
-
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
@@ -46,7 +44,7 @@ func (r *room) publish(m message, p *rpc.Publish) {
 // message.
 func publishTask(q *request, m message, p *rpc.Publish) *task {
 	return &task{
-		name: "publish", again: m, request: q,
+		name: "publish", original: m, request: q,
 		call: func(t *Turn) error {
 			msg := Message{Publish: p, Event: p.Event, Data: q.publish.data}
 			if err := t.call(func() error { return t.run.behaviour.Publish(t, &msg) }); err != nil {
@@ -85,28 +83,8 @@ func (t *Turn) takeMessage(m *Message, q *request) (err error) {
 	return nil
 }
 
-// receipt returns the receipt for a message.
-func (r *room) receipt(q *published, p *pendingTurn, duplicate bool) *rpc.Receipt {
-	receipt := &rpc.Receipt{
-		Data: q.data, Answer: q.answer, Dropped: q.dropped, Subscribers: int64(r.count()),
-		Durability: r.cfg.Durability, Copies: int64(r.copies), Of: int64(r.of), Duplicate: duplicate,
-	}
-	switch {
-	case q.dropped:
-		receipt.Subscribers = 0
-	case !q.to.Everybody():
-		receipt.Durability, receipt.Copies, receipt.Of, receipt.Subscribers = "memory", 1, 1, 0
-		for node := range r.hubs {
-			receipt.Subscribers += int64(r.countOf(node, q.to))
-		}
-	default:
-		receipt.Id = rpc.PositionOf(p.records[0].Position)
-	}
-	return receipt
-}
-
 // publishedBefore returns the answer to a message that was published before.
-func (r *room) publishedBefore(before *persistence.KeyEntry, by naming, p *rpc.Publish) *rpc.Answer {
+func (r *room) publishedBefore(before *persistence.KeyEntry, by dedupKind, p *rpc.Publish) *rpc.Answer {
 	data := stamp(p.Body, p.Stamped, before.Time)
 	// The room's code may have changed it.
 	if rec := r.history.find(before.At); rec != nil && !hub.Erased(rec) {
@@ -114,7 +92,7 @@ func (r *room) publishedBefore(before *persistence.KeyEntry, by naming, p *rpc.P
 	}
 	return &rpc.Answer{Kind: &rpc.Answer_Receipt{Receipt: &rpc.Receipt{
 		Id: rpc.PositionOf(before.At), Data: data, Answer: before.Answer, Dropped: before.At.Seq == 0,
-		Subscribers: int64(r.count()), Durability: r.cfg.Durability, Copies: int64(r.copies), Of: int64(r.of),
+		Subscribers: int64(r.count()), Durability: r.cfg.Durability, Copies: int64(r.replicas), Of: int64(r.replicaSetSize),
 		Duplicate: by != byRetry,
 	}}}
 }
@@ -142,7 +120,7 @@ func stamp(body []byte, stamped bool, ms int64) []byte {
 type request struct {
 	waiters []waiter
 	entry   *persistence.KeyEntry // remembers the request; nil if it has no name
-	by      naming
+	by      dedupKind
 	bytes   int // that a client wants to add to the room
 
 	publish *published // set if the request publishes a message
@@ -166,37 +144,6 @@ type waiter struct {
 	duplicate bool
 }
 
-// headerLast is a header in the answer to a call: the id of the newest message that the room had
-// then. A stream that begins after it (?lastEventId=) continues what the answer says, without
-// missing or repeated messages.
-const headerLast = "Parlor-Last-Event-Id"
-
-func replyAt(r *rpc.Reply, at persistence.Position, duplicate bool) *rpc.Reply {
-	header := slices.Clip(r.Header)
-	if at != (persistence.Position{}) { // zero if an earlier release has stored the reply
-		header = append(header, &rpc.Field{Name: headerLast, Value: at.String()})
-	}
-	return &rpc.Reply{Status: r.Status, Header: header, Body: r.Body, Duplicate: duplicate}
-}
-
-// answer answers a request after its commit. P is the turn that did it.
-func (r *room) answer(q *request, p *pendingTurn) {
-	if q.refusal != nil {
-		q.fail(q.refusal)
-		return
-	}
-	for _, w := range q.waiters {
-		a := new(rpc.Answer)
-		switch {
-		case q.publish != nil:
-			a.Kind = &rpc.Answer_Receipt{Receipt: r.receipt(q.publish, p, w.duplicate)}
-		case q.reply != nil:
-			a.Kind = &rpc.Answer_Reply{Reply: replyAt(q.reply, p.at, w.duplicate)}
-		}
-		w.answer.answer(a)
-	}
-}
-
 // fail answers a request with an error.
 func (q *request) fail(err error) {
 	if q == nil {
@@ -213,7 +160,7 @@ func (r *room) repeated(q *request, again func(*persistence.KeyEntry) *rpc.Answe
 	if q.entry == nil {
 		return false
 	}
-	if other := r.asking[q.entry.Hash]; other != nil {
+	if other := r.inProgress[q.entry.Hash]; other != nil {
 		other.join(q)
 		return true
 	}
@@ -254,11 +201,11 @@ func (q *request) join(again *request) {
 // admit returns an error if the room can't accept another request now.
 func (r *room) admit(q *request) error {
 	switch {
-	case !r.order.reachable(): // an immediate refusal is better than an unknown outcome
+	case !r.journal.reachable(): // an immediate refusal is better than an unknown outcome
 		return rpc.ErrUnavailable
-	case r.order.full(), len(r.tasks) >= r.cfg.Mailbox, q.bytes > 0 && !r.cfg.Guard.Below(memory.LevelFor(q.bytes)):
+	case r.journal.full(), len(r.tasks) >= r.cfg.Mailbox, q.bytes > 0 && !r.cfg.Guard.Below(memory.LevelFor(q.bytes)):
 		return rpc.ErrOverloaded
-	case q.entry != nil && q.by == byKey && r.keys.exhausted(len(r.asking), q.entry.Time):
+	case q.entry != nil && q.by == byKey && r.keys.exhausted(len(r.inProgress), q.entry.Time):
 		return rpc.ErrKeysExhausted
 	}
 	return nil
@@ -267,7 +214,7 @@ func (r *room) admit(q *request) error {
 // submit passes a request to the room's code.
 func (r *room) submit(t *task) {
 	if q := t.request; q.entry != nil {
-		r.asking[q.entry.Hash] = q
+		r.inProgress[q.entry.Hash] = q
 	}
 	r.begin(t)
 }

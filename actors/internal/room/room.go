@@ -29,7 +29,7 @@ type room struct {
 	stash []message // messages that came before the room was open, or after it failed
 	idle  timer     // runs until the room may sleep
 
-	order   order
+	journal journal
 	epoch   uint64 // of new messages
 	lineage persistence.Lineage
 	past    []uint64             // epochs in which a client may have seen the room empty
@@ -38,25 +38,25 @@ type room struct {
 	memory  int // bytes that the node's budget counts for the room
 
 	// Turns, from the calls of the room's code to their commits.
-	run     *runner            // nil before the room is open
-	tasks   map[*task]struct{} // calls that have not ended
-	head    persistence.Head   // after all submitted turns
-	stored  stored             // what the room's code stores after these
-	outbox  *delivery.Outbox   // after these; nil before the room is open
-	pending []pendingTurn      // turns whose effects have not left the room yet, in order
-	turn    uint64             // newest committed one; at most head.Turn
-	checks  uint64             // confirmations requested
-	checked uint64             // confirmations received; at most checks
-	copies  int                // disks that hold the newest turn
-	of      int                // disks that should hold it
+	run            *runner            // nil before the room is open
+	tasks          map[*task]struct{} // calls that have not ended
+	head           persistence.Head   // after all submitted turns
+	stored         stored             // what the room's code stores after these
+	outbox         *delivery.Outbox   // after these; nil before the room is open
+	pending        []pendingTurn      // turns whose effects have not left the room yet, in order
+	turn           uint64             // newest committed one; at most head.Turn
+	checks         uint64             // confirmations requested
+	checked        uint64             // confirmations received; at most checks
+	replicas       int                // disks that hold the newest turn
+	replicaSetSize int                // disks that should hold it
 
 	// Requests.
-	keys      *keys                  // of requests that were done; nil before the room is open
-	asking    map[[16]byte]*request  // requests in progress that have a name, by its hash
-	held      map[*request]time.Time // requests whose answers are held back, and since when
-	heldTimer timer                  // runs while answers are held back
-	calls     calls                  // to other rooms
-	working   map[string]*Work       // work beside the room, by name
+	keys       *keys                  // of requests that were done; nil before the room is open
+	inProgress map[[16]byte]*request  // requests in progress that have a name, by its hash
+	held       map[*request]time.Time // requests whose answers are held back, and since when
+	heldTimer  timer                  // runs while answers are held back
+	calls      calls                  // to other rooms
+	working    map[string]*Work       // work beside the room, by name
 
 	alarm     persistence.Alarm // the committed one
 	alarmRuns bool              // the alarm's call is in progress
@@ -83,7 +83,7 @@ const (
 func newRoom(rs *Rooms, a *Awake) *room {
 	r := &room{
 		rooms: rs, cfg: &rs.cfg, awake: a, key: a.Key, kind: rs.cfg.Kinds[a.Key.Kind], subscribers: a.subscribers,
-		tasks: make(map[*task]struct{}), asking: make(map[[16]byte]*request),
+		tasks: make(map[*task]struct{}), inProgress: make(map[[16]byte]*request),
 		working: make(map[string]*Work),
 	}
 	if r.subscribers == nil {
@@ -109,7 +109,7 @@ func (r *room) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		r.self = ctx.Self()
-		r.order = r.rooms.open(r)
+		r.journal = r.rooms.open(r)
 	case func():
 		m()
 	case message:
@@ -219,9 +219,9 @@ func (r *room) handle(m message) {
 	}
 }
 
-func (r *room) handleRequest(m message, asked *rpc.Request) {
+func (r *room) handleRequest(m message, req *rpc.Request) {
 	answer := new(rpc.Answer)
-	switch k := asked.Kind.(type) {
+	switch k := req.Kind.(type) {
 	case *rpc.Request_Publish:
 		r.publish(m, k.Publish)
 		return
@@ -278,8 +278,8 @@ func (r *room) update() {
 	r.updates.after(r.kind.Update, r.update)
 }
 
-// show updates what other goroutines can read in Awake.
-func (r *room) show() {
+// updateStatus updates what other goroutines can read in Awake.
+func (r *room) updateStatus() {
 	last := r.last
 	r.awake.last.Store(&last)
 	r.awake.epoch.Store(r.epoch)

@@ -118,28 +118,28 @@ func TestPanicEndsTheRoomOnly(t *testing.T) {
 
 // slowToConfirm is an order that does not confirm at once that the node still owns the room.
 type slowToConfirm struct {
-	order
-	room  *room
-	asked int
+	journal
+	room *room
+	req  int
 }
 
 // openSlowly gives the next room such an order.
 func openSlowly(rooms *Rooms) *slowToConfirm {
 	o := new(slowToConfirm)
-	rooms.open = func(r *room) order {
-		o.order, o.room = rooms.openLocal(r), r
+	rooms.open = func(r *room) journal {
+		o.journal, o.room = rooms.openLocal(r), r
 		return o
 	}
 	return o
 }
 
 func (o *slowToConfirm) confirm() bool {
-	o.asked++
+	o.req++
 	return false
 }
 
 // confirmAll confirms everything that the room has asked.
-func (o *slowToConfirm) confirmAll() { o.room.post(func() { o.room.confirmed(o.asked) }) }
+func (o *slowToConfirm) confirmAll() { o.room.post(func() { o.room.confirmed(o.req) }) }
 
 // given is a sink that reports how many messages it gets.
 type given chan int

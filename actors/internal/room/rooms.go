@@ -82,12 +82,12 @@ type Metrics struct {
 // Rooms are the rooms that a node owns. It passes messages to them, and wakes those that sleep. No
 // message is lost when a room goes to sleep, because a room leaves only while its mailbox is empty.
 type Rooms struct {
-	cfg   Config
-	open  func(*room) order // returns where a room writes its turns
-	stop  chan struct{}     // closed before the last rooms are stopped
-	slept chan struct{}     // gets a token when a room has gone to sleep
-	work  sync.WaitGroup
-	turns *dispatcher
+	cfg        Config
+	open       func(*room) journal // returns where a room writes its turns
+	stop       chan struct{}       // closed before the last rooms are stopped
+	slept      chan struct{}       // gets a token when a room has gone to sleep
+	work       sync.WaitGroup
+	dispatcher *dispatcher
 
 	mu     sync.RWMutex
 	awake  map[persistence.RoomKey]*Awake       // guarded by mu
@@ -117,7 +117,7 @@ type Awake struct {
 // New returns the rooms of a node, none of which is awake.
 func New(cfg Config) *Rooms {
 	rs := &Rooms{cfg: cfg, stop: make(chan struct{}), slept: make(chan struct{}, 1), awake: make(map[persistence.RoomKey]*Awake), asleep: make(map[persistence.RoomKey]*subscribers)}
-	rs.turns = newDispatcher()
+	rs.dispatcher = newDispatcher()
 	rs.open = rs.openLocal
 	if cfg.Replicas != nil {
 		rs.open = rs.openReplicated
@@ -162,7 +162,7 @@ func (rs *Rooms) Wake(room persistence.RoomKey) { rs.send(room, message{what: wa
 func (rs *Rooms) send(key persistence.RoomKey, m message) {
 	rs.mu.RLock()
 	if r := rs.awake[key]; r != nil {
-		rs.hand(r, m)
+		rs.enqueue(r, m)
 		rs.mu.RUnlock()
 		return
 	}
@@ -180,11 +180,11 @@ func (rs *Rooms) send(key persistence.RoomKey, m message) {
 			return
 		}
 		r = &Awake{Key: key, ID: key.ObjectID(), subscribers: rs.asleep[key]}
-		r.pid = rs.cfg.Actors.Spawn(actor.PropsFromProducer(func() actor.Actor { return newRoom(rs, r) }, actor.WithDispatcher(rs.turns)))
+		r.pid = rs.cfg.Actors.Spawn(actor.PropsFromProducer(func() actor.Actor { return newRoom(rs, r) }, actor.WithDispatcher(rs.dispatcher)))
 		rs.awake[key] = r
 		delete(rs.asleep, key)
 	}
-	rs.hand(r, m)
+	rs.enqueue(r, m)
 }
 
 // mayWake returns an error if the room can't be woken here.
@@ -203,9 +203,9 @@ func (rs *Rooms) mayWake(key persistence.RoomKey) error {
 	return nil
 }
 
-// hand puts a message into a room's mailbox, or refuses it if the mailbox is full. The caller holds
+// enqueue puts a message into a room's mailbox, or refuses it if the mailbox is full. The caller holds
 // the lock, so the room can't leave meanwhile.
-func (rs *Rooms) hand(r *Awake, m message) {
+func (rs *Rooms) enqueue(r *Awake, m message) {
 	if r.pending.Add(1) > int64(rs.cfg.Mailbox) && m.isRequest() {
 		r.pending.Add(-1)
 		rs.refuse(r.Key, m, rpc.ErrOverloaded)
@@ -302,7 +302,7 @@ func (rs *Rooms) removeLocked(r *Awake, s *subscribers) {
 // Close stops all rooms. No room wakes after that.
 func (rs *Rooms) Close() {
 	close(rs.stop)
-	rs.turns.close()
+	rs.dispatcher.close()
 	rs.work.Wait()
 	var stopping []actor.Future
 	rs.Each(func(r *Awake) { stopping = append(stopping, rs.cfg.Actors.StopFuture(r.pid)) })
@@ -355,11 +355,11 @@ func (rs *Rooms) Find(kind, id string) (key persistence.RoomKey, found bool, err
 }
 
 // List returns a page of the rooms that are awake, sorted by name and kind: at most limit rooms
-// that follow a place in the list. Next is the place after which the next page begins, or "" at the
+// that follow a cursor. Next is the cursor after which the next page begins, or "" at the
 // end. Rooms of private kinds are left out.
 func (rs *Rooms) List(after string, limit int) (page []*Awake, next string) {
 	var all []*Awake
-	before := keyAt(after)
+	before := keyOfCursor(after)
 	rs.Each(func(r *Awake) {
 		if compareKeys(r.Key, before) > 0 && !rs.cfg.Kinds[r.Key.Kind].Private {
 			all = append(all, r)
@@ -367,7 +367,7 @@ func (rs *Rooms) List(after string, limit int) (page []*Awake, next string) {
 	})
 	slices.SortFunc(all, func(a, b *Awake) int { return compareKeys(a.Key, b.Key) })
 	if len(all) > limit {
-		return all[:limit], placeOf(all[limit-1].Key)
+		return all[:limit], cursorOf(all[limit-1].Key)
 	}
 	return all, ""
 }
@@ -376,18 +376,18 @@ func compareKeys(a, b persistence.RoomKey) int {
 	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Kind, b.Kind))
 }
 
-// placeOf returns the place of a room in the list of rooms: its name, and its kind unless that is
+// cursorOf returns the cursor of a room in the list of rooms: its name, and its kind unless that is
 // the default one. Neither contains a comma.
-func placeOf(key persistence.RoomKey) string {
+func cursorOf(key persistence.RoomKey) string {
 	if key.Kind == persistence.DefaultKind {
 		return key.Name
 	}
 	return key.Name + "," + key.Kind
 }
 
-// keyAt returns the room of a place that placeOf has returned. The empty place is before all rooms.
-func keyAt(place string) persistence.RoomKey {
-	name, kind, found := strings.Cut(place, ",")
+// keyOfCursor returns the room of a cursor that cursorOf has returned. The empty cursor is before all rooms.
+func keyOfCursor(cursor string) persistence.RoomKey {
+	name, kind, found := strings.Cut(cursor, ",")
 	if !found && name != "" {
 		kind = persistence.DefaultKind
 	}

@@ -57,25 +57,25 @@ type Message struct {
 // and because the room ends if a commit fails.
 type runner struct {
 	// Static after construction.
-	cfg          *Config
-	key          persistence.RoomKey
-	id           string
-	kind         *Kind
-	has          Behaviour // only says which functions exist
-	tellsOutside bool      // sinks get events about streams
-	awake        *Awake
-	subscribers  *subscribers
-	log          *slog.Logger
-	ctx          context.Context // ends with the room
-	end          context.CancelFunc
-	done         func(ended)                              // passes a result to the room's actor
-	askNewest    func(answer chan<- persistence.Position) // asks the room's actor for its newest message
+	cfg         *Config
+	key         persistence.RoomKey
+	id          string
+	kind        *Kind
+	has         Behaviour // only says which functions exist
+	hasHooks    bool      // sinks get events about streams
+	awake       *Awake
+	subscribers *subscribers
+	log         *slog.Logger
+	ctx         context.Context // ends with the room
+	end         context.CancelFunc
+	done        func(taskResult)                         // passes a result to the room's actor
+	askNewest   func(answer chan<- persistence.Position) // asks the room's actor for its newest message
 
 	late sync.Once // logs the first use of a turn after its call
 
 	// Owned by the goroutine that makes the calls.
 	behaviour Behaviour // the one that is called
-	spoiled   bool      // a failed call may have changed the behaviour's fields
+	stale     bool      // a failed call may have changed the behaviour's fields
 	expecting int       // answers of other rooms that the behaviour still waits for
 	storage   *persistence.Storage
 	alarm     persistence.Alarm
@@ -91,20 +91,20 @@ type runner struct {
 
 // task is a call of the room's code that has to be made.
 type task struct {
-	name    string              // of the method, for logs
-	call    func(*Turn) error   // makes the call; on the runner's goroutine
-	after   func(*room, ended)  // handles the result; on the room's goroutine
-	instead *persistence.Change // what is committed if the call ends the room; nil for nothing
-	request *request            // that the call is for; nil for none
-	again   message             // the request, for the next owner if the call is never made
+	name     string                  // of the method, for logs
+	call     func(*Turn) error       // makes the call; on the runner's goroutine
+	after    func(*room, taskResult) // handles the result; on the room's goroutine
+	onCrash  *persistence.Change     // what is committed if the call ends the room; nil for nothing
+	request  *request                // that the call is for; nil for none
+	original message                 // the request, for the next owner if the call is never made
 }
 
-// ended is the result of a call, for the room's actor.
-type ended struct {
-	task *task
-	turn *Turn
-	err  error // of the call; then the turn is not committed
-	dead bool  // the call panicked or took too long, so the room ends
+// taskResult is the result of a call, for the room's actor.
+type taskResult struct {
+	task    *task
+	turn    *Turn
+	err     error // of the call; then the turn is not committed
+	crashed bool  // the call panicked or took too long, so the room ends
 }
 
 // newRunner returns the runner of a room with the storage s, which belongs to the runner from then
@@ -112,16 +112,16 @@ type ended struct {
 func newRunner(r *room, s *persistence.Storage, alarm persistence.Alarm) (run *runner, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("behaviour not made: %v", p)
+			err = fmt.Errorf("Kind.New panicked: %v", p)
 		}
 	}()
 	behaviour := r.kind.New()
 	ctx, cancel := context.WithCancel(context.Background())
 	return &runner{
 		cfg: r.cfg, key: r.key, id: r.awake.ID, kind: r.kind, has: behaviour, behaviour: behaviour, awake: r.awake,
-		tellsOutside: r.cfg.Event != nil && !r.kind.Private, subscribers: r.subscribers,
+		hasHooks: r.cfg.Event != nil && !r.kind.Private, subscribers: r.subscribers,
 		log: r.cfg.Logger.With("room", r.key.Name, "kind", r.key.Kind), ctx: ctx, end: cancel,
-		done: func(e ended) { r.post(func() { r.taskEnded(e) }) }, storage: s, alarm: alarm,
+		done: func(e taskResult) { r.post(func() { r.taskEnded(e) }) }, storage: s, alarm: alarm,
 		askNewest: func(answer chan<- persistence.Position) { r.post(func() { answer <- r.newest() }) },
 	}, nil
 }
@@ -165,38 +165,38 @@ func (r *runner) work() {
 		r.queue[0] = nil
 		r.queue = r.queue[1:]
 		r.mu.Unlock()
-		r.make(t)
+		r.execute(t)
 	}
 }
 
-// make makes one call, keeps what it has stored, and passes the result to the room.
-func (r *runner) make(t *task) {
+// execute makes one call, keeps what it has stored, and passes the result to the room.
+func (r *runner) execute(t *task) {
 	turn := &Turn{run: r, name: t.name, storage: r.storage, alarm: r.alarm}
-	e := ended{task: t, turn: turn, err: rpc.ErrFailed, dead: true}
+	e := taskResult{task: t, turn: turn, err: rpc.ErrFailed, crashed: true}
 	overdue := time.AfterFunc(r.kind.Limit, func() {
 		r.log.Error("call on room takes too long", "call", t.name, "limit", r.kind.Limit)
-		r.done(ended{task: t, err: rpc.ErrFailed, dead: true})
+		r.done(taskResult{task: t, err: rpc.ErrFailed, crashed: true})
 	})
 	// This is deferred, because the code may also end the goroutine.
 	defer func() {
 		overdue.Stop()
 		turn.close()
-		r.takeOn(&e)
+		r.keepResult(&e)
 		r.done(e)
 	}()
-	e.err, e.dead = r.protect(t, turn)
+	e.err, e.crashed = r.callSafely(t, turn)
 }
 
-// takeOn lets the next call see what this one has stored, unless the runner was closed meanwhile.
+// keepResult lets the next call see what this one has stored, unless the runner was closed meanwhile.
 // If the call ended the room, the runner is closed, and the room takes the calls that wait.
-func (r *runner) takeOn(e *ended) {
+func (r *runner) keepResult(e *taskResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e.err != nil && e.turn.failed == nil { // the method itself returned no error
-		r.spoiled = true
+		r.stale = true
 	}
 	switch {
-	case e.dead:
+	case e.crashed:
 		r.closed = true
 	case e.err == nil && !r.closed:
 		r.storage, r.alarm = e.turn.storage, e.turn.alarm
@@ -215,29 +215,29 @@ func (r *runner) takeOn(e *ended) {
 	}
 }
 
-// settled returns what the successful calls have stored. The result must not be changed.
-func (r *runner) settled() *persistence.Storage {
+// currentStorage returns what the successful calls have stored. The result must not be changed.
+func (r *runner) currentStorage() *persistence.Storage {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.storage
 }
 
-// protect makes the call, and returns an error if it panics.
-func (r *runner) protect(t *task, turn *Turn) (err error, dead bool) {
+// callSafely makes the call, and returns an error if it panics.
+func (r *runner) callSafely(t *task, turn *Turn) (err error, crashed bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			logPanic(r.log, "call on room panicked", p, "call", t.name)
-			err, dead = rpc.ErrFailed, true
+			err, crashed = rpc.ErrFailed, true
 		}
 	}()
-	if r.spoiled && r.expecting == 0 && r.holding.Load() == 0 {
-		instead := t.instead
-		t.instead = nil // it is not committed if renew fails, because the call is not made then
+	if r.stale && r.expecting == 0 && r.holding.Load() == 0 {
+		onCrash := t.onCrash
+		t.onCrash = nil // it is not committed if renew fails, because the call is not made then
 		if err := r.renew(turn); err != nil {
 			r.log.Error("room did not start again after a call that failed", "err", err)
 			return rpc.ErrNotStarted, true
 		}
-		t.instead = instead
+		t.onCrash = onCrash
 	}
 	return t.call(turn), false
 }
@@ -247,7 +247,7 @@ func (r *runner) protect(t *task, turn *Turn) (err error, dead bool) {
 // while requests are held back, or while it waits for answers of other rooms, because only it can
 // deal with them.
 func (r *runner) renew(t *Turn) error {
-	r.behaviour, r.spoiled = r.kind.New(), false
+	r.behaviour, r.stale = r.kind.New(), false
 	if r.behaviour.Start == nil {
 		return nil
 	}
@@ -279,10 +279,10 @@ func updateTask() *task {
 		data, err := Marshal(v, t.run.cfg.Limits.Message)
 		t.out.sends = append(t.out.sends, event{name: name, data: data})
 		return err
-	}, after: func(r *room, e ended) {
+	}, after: func(r *room, e taskResult) {
 		r.logFailure(e)
 		if e.err == nil {
-			r.conclude(e, nil)
+			r.endTurn(e, nil)
 		}
 		r.updating = false
 	}}

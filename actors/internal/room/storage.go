@@ -11,12 +11,12 @@ import (
 // The keys of all that a room stores begin with one of these prefixes. What is stored for sinks
 // sorts before them, and turns do not see it.
 const (
-	erasedPrefix = "q" // messages that the code has erased
-	toldPrefix   = "r" // streams that the room's code was told about
-	alarmPrefix  = "s" // alarms with names
-	workPrefix   = "t" // names of work beside the room
-	userPrefix   = "u" // what the room's code stores
-	pastUser     = "v"
+	erasedPrefix    = "q" // messages that the code has erased
+	announcedPrefix = "r" // streams that the room's code was told about
+	alarmPrefix     = "s" // alarms with names
+	workPrefix      = "t" // names of work beside the room
+	userPrefix      = "u" // what the room's code stores
+	pastUser        = "v"
 )
 
 // eachItem calls yield for the items under a prefix, until it returns false. It passes the keys
@@ -128,7 +128,7 @@ func (t *Turn) DeleteAll() error {
 	defer t.mu.Unlock()
 	t.touched = true
 	var kept []persistence.Item
-	for _, prefix := range []string{erasedPrefix, toldPrefix, workPrefix} {
+	for _, prefix := range []string{erasedPrefix, announcedPrefix, workPrefix} {
 		eachItem(t.storage, prefix, func(key string, value []byte) bool {
 			kept = append(kept, persistence.Item{Key: prefix + key, Value: value})
 			return true

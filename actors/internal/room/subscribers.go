@@ -1,15 +1,12 @@
 package room
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
-	"github.com/parlor-sse/parlor/persistence"
 )
 
 // subscribers are the hubs that are attached to a room, and their streams, by the names of their
@@ -46,18 +43,18 @@ func (s *subscribers) change(m *hub.StreamChanges) {
 	if m.All {
 		delete(s.away, m.Node)
 	}
-	there := s.streams[m.Node]
-	if there == nil || m.All {
-		there = make(map[uint64]*hub.Listener, len(m.Joins))
-		s.streams[m.Node] = there
+	atNode := s.streams[m.Node]
+	if atNode == nil || m.All {
+		atNode = make(map[uint64]*hub.Listener, len(m.Joins))
+		s.streams[m.Node] = atNode
 	}
 	for _, l := range m.Joins {
-		there[l.ID] = l
+		atNode[l.ID] = l
 	}
 	for _, id := range m.Leaves {
-		delete(there, id)
+		delete(atNode, id)
 	}
-	if len(there) == 0 {
+	if len(atNode) == 0 {
 		delete(s.streams, m.Node)
 	}
 }
@@ -97,8 +94,8 @@ func (s *subscribers) watch(node string, wants bool) {
 // count returns how many streams there are.
 func (s *subscribers) count() int {
 	n := 0
-	for _, there := range s.streams {
-		n += len(there)
+	for _, atNode := range s.streams {
+		n += len(atNode)
 	}
 	return n
 }
@@ -121,8 +118,8 @@ func (s *subscribers) countOf(node string, to hub.Target) int {
 func (s *subscribers) list() (people []hub.Person) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for node, there := range s.streams {
-		for _, l := range there {
+	for node, atNode := range s.streams {
+		for _, l := range atNode {
 			people = append(people, hub.Person{Listener: *l, Node: node})
 		}
 	}
@@ -139,14 +136,14 @@ func (s *subscribers) has(node string, id uint64) bool {
 // attach begins to send the room's messages to a hub. The hub gets the state now and messages
 // afterwards, without gaps or repetitions.
 func (r *room) attach(m hub.Attach) {
-	if !r.order.reachable() {
+	if !r.journal.reachable() {
 		// Another node may own the room by now, and have newer messages. Then this node could
-		// judge ids wrongly.
+		// treat valid ids as unknown.
 		r.toHub(m.Node, m.Link, hub.Lost{})
 		return
 	}
 	r.hubs[m.Node] = m.Link
-	r.announcer.found(m.Node)
+	r.announcer.hubAttached(m.Node)
 	if !m.Known { // the hub is new, so the streams that it had earlier have ended
 		r.changeStreams(hub.StreamChanges{Node: m.Node, Link: m.Link, All: true})
 	}
@@ -174,7 +171,7 @@ func (r *room) catchUpHubs() {
 func (r *room) detach(m hub.Detach) {
 	r.subscribers.detach(m)
 	r.presence.awaitAbsent()
-	r.announcer.lookFor(m.Node)
+	r.announcer.awaitHub(m.Node)
 	r.streamsChanged()
 }
 
@@ -184,9 +181,9 @@ func (r *room) changeStreams(m hub.StreamChanges) {
 		return
 	}
 	r.watch(m.Node, m.Watch)
-	var n news
+	var n presenceDiff
 	if len(r.watching) > 0 {
-		n = r.newsIn(&m)
+		n = r.changesIn(&m)
 	}
 	r.change(&m)
 	r.announcer.announce(m.Node)
@@ -194,11 +191,11 @@ func (r *room) changeStreams(m hub.StreamChanges) {
 	if r.key.Kind == UserKind {
 		r.replaceOlder()
 	}
-	asks := ""
+	wantsList := ""
 	if m.List {
-		asks = m.Node
+		wantsList = m.Node
 	}
-	r.presence.tell(n, asks)
+	r.presence.send(n, wantsList)
 }
 
 // streamsChanged starts the periodic updates with the first stream, and stops them with the last.
@@ -237,8 +234,8 @@ func (r *room) listSubscribers() *rpc.Subscribers {
 // age. All says whether there are no others. If there are, the choice is arbitrary.
 func somePeople(streams map[string]map[uint64]*hub.Listener, limit, bytes int) (people []hub.Person, all bool) {
 	all = true
-	for node, there := range streams {
-		for _, l := range there {
+	for node, atNode := range streams {
+		for _, l := range atNode {
 			size := len(node) + len(l.Client) + len(l.User)
 			if len(people) == limit || size > bytes {
 				all = false
@@ -250,53 +247,4 @@ func somePeople(streams map[string]map[uint64]*hub.Listener, limit, bytes int) (
 	}
 	slices.SortFunc(people, hub.ComparePeople)
 	return people, all
-}
-
-// UserKind is the kind of the rooms that limit a user to one stream. If a stream has to be its
-// user's only one, its hub tells the user's room about it. The stream gets no messages of that
-// room. The room tells the hubs which streams are not the newest. It stores nothing, because the
-// hubs send their streams again to each new owner.
-const UserKind = "parlor.user"
-
-// OfUser returns the room of a user. Its name does not reveal who the user is.
-func OfUser(user string) persistence.RoomKey {
-	sum := sha256.Sum256([]byte(user))
-	return persistence.RoomKey{Kind: UserKind, Name: hex.EncodeToString(sum[:16])}
-}
-
-// replaceOlder ends all streams of a user except the newest. All owners agree on which of two
-// streams is newer. So an owner that knows only some of the streams, or that is no longer the
-// owner, never ends the one that has to stay.
-func (r *room) replaceOlder() {
-	newest := newestOf(r.streams)
-	for node, older := range olderThan(newest, r.streams) {
-		if link, attached := r.hubs[node]; attached {
-			r.toHub(node, link, hub.CloseStreams{Replaced: older, By: hub.StreamID(newest.Node, newest.ID)})
-		}
-	}
-}
-
-// newestOf returns the stream that began last.
-func newestOf(streams map[string]map[uint64]*hub.Listener) (newest hub.Person) {
-	for node, there := range streams {
-		for _, l := range there {
-			if p := (hub.Person{Listener: *l, Node: node}); newest.Node == "" || hub.ComparePeople(newest, p) < 0 {
-				newest = p
-			}
-		}
-	}
-	return newest
-}
-
-// olderThan returns the ids of all streams except the newest, by node.
-func olderThan(newest hub.Person, streams map[string]map[uint64]*hub.Listener) map[string][]uint64 {
-	older := make(map[string][]uint64)
-	for node, there := range streams {
-		for id := range there {
-			if node != newest.Node || id != newest.ID {
-				older[node] = append(older[node], id)
-			}
-		}
-	}
-	return older
 }

@@ -19,7 +19,7 @@ func TestToldItems(t *testing.T) {
 		{Person: hub.Person{Node: "n1", Listener: hub.Listener{ID: 3, Client: "phone", User: strings.Repeat("u", 255), Since: 1}}},
 	} {
 		it := want.item()
-		got, ok := readTold(strings.TrimPrefix(it.Key, toldPrefix), it.Value)
+		got, ok := decodeAnnounced(strings.TrimPrefix(it.Key, announcedPrefix), it.Value)
 		if !ok || !reflect.DeepEqual(*got, want) {
 			t.Errorf("wrote %+v and read %+v, %v", want, got, ok)
 		}
@@ -29,12 +29,12 @@ func TestToldItems(t *testing.T) {
 // TestToldBefore decodes an item from before streams had users, and invalid ones.
 func TestToldBefore(t *testing.T) {
 	const key = "n1\x00" + "\x00\x00\x00\x00\x00\x00\x00\x05"
-	got, ok := readTold(key, []byte("\x00\x00\x01\x8b\xcf\xe5\x68\x7bphone"))
+	got, ok := decodeAnnounced(key, []byte("\x00\x00\x01\x8b\xcf\xe5\x68\x7bphone"))
 	if want := (hub.Listener{ID: 5, Client: "phone", Since: 1_700_000_000_123}); !ok || got.Node != "n1" || got.Listener != want {
 		t.Errorf("read %+v, %v", got, ok)
 	}
 	for _, value := range []string{"", "\x00\x00\x01", "\x80\x00\x01\x8b\xcf\xe5\x68\x7b", "\x80\x00\x01\x8b\xcf\xe5\x68\x7b\x05anna"} {
-		if s, ok := readTold(key, []byte(value)); ok {
+		if s, ok := decodeAnnounced(key, []byte(value)); ok {
 			t.Errorf("%q is %+v", value, s)
 		}
 	}

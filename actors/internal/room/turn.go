@@ -94,7 +94,7 @@ func (t *Turn) call(f func() error) error {
 	t.close()
 	refused := errors.As(t.failed, new(*rpc.Refusal))
 	if t.failed != nil && (!refused || t.touched || len(t.out.messages) > 0 || t.out.seen()) {
-		t.run.spoiled = true
+		t.run.stale = true
 	}
 	return t.failed
 }
@@ -178,7 +178,7 @@ func (t *Turn) Subscribers() (people []Subscriber) {
 		}
 		return people
 	}
-	eachTold(t.storage, func(s *Subscriber) { people = append(people, *s) })
+	eachAnnounced(t.storage, func(s *Subscriber) { people = append(people, *s) })
 	return people
 }
 

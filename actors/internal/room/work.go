@@ -151,10 +151,10 @@ func endTask(name string) *task {
 			t.wakeForWork()
 			return nil
 		},
-		after: func(r *room, e ended) {
+		after: func(r *room, e taskResult) {
 			delete(r.working, name)
 			if e.err == nil {
-				r.conclude(e, nil)
+				r.endTurn(e, nil)
 			}
 		},
 	}
@@ -163,7 +163,7 @@ func endTask(name string) *task {
 // resumeWork asks the room's code to resume the work that earlier owners have begun and not
 // finished.
 func (r *room) resumeWork() {
-	eachItem(r.run.settled(), workPrefix, func(name string, _ []byte) bool {
+	eachItem(r.run.currentStorage(), workPrefix, func(name string, _ []byte) bool {
 		r.begin(resumeTask(name))
 		return true
 	})
@@ -188,10 +188,10 @@ func resumeTask(name string) *task {
 			}
 			return nil
 		},
-		after: func(r *room, e ended) {
+		after: func(r *room, e taskResult) {
 			r.logFailure(e)
 			if e.err == nil {
-				r.conclude(e, nil)
+				r.endTurn(e, nil)
 			}
 		},
 	}

@@ -51,7 +51,7 @@ func TestPresenceOfSeveralRooms(t *testing.T) {
 	b := open(t, memory(t, 10), nil)
 	b.connect(whose("", "x", "b")).greeted()
 	s := b.connect(watching("w", "a", "b")).greeted()
-	crowds := map[string]*crowd{"a": {stream: s, room: "a"}, "b": {stream: s, room: "b"}}
+	crowds := map[string]*presenceView{"a": {stream: s, room: "a"}, "b": {stream: s, room: "b"}}
 	seen := map[string]string{}
 	for seen["a"] != "[w]" || seen["b"] != "[w x]" {
 		e := s.next()
@@ -69,9 +69,9 @@ func TestPresenceOfSeveralRooms(t *testing.T) {
 	}
 }
 
-// TestPresenceIsNotForThePlain checks that a stream with the framing Plain does not get the event
+// TestPlainFramingHasNoPresence checks that a stream with the framing Plain does not get the event
 // "presence". Its client would mistake it for a message.
-func TestPresenceIsNotForThePlain(t *testing.T) {
+func TestPlainFramingHasNoPresence(t *testing.T) {
 	b := open(t, memory(t, 10), nil)
 	req := watching("plain", "a")
 	req.Framing = actors.Plain
@@ -128,9 +128,9 @@ func TestPresenceAcrossSleepOfTheRoom(t *testing.T) {
 	again.sees("again")
 }
 
-// TestPresenceOfAFrontThatLetsGo breaks the connection of another node for a moment, and later for
+// TestPresenceWhenAHubDetaches breaks the connection of another node for a moment, and later for
 // good. Only then have the streams of that node ended.
-func TestPresenceOfAFrontThatLetsGo(t *testing.T) {
+func TestPresenceWhenAHubDetaches(t *testing.T) {
 	t.Parallel()
 	b := open(t, memory(t, 10), all(idle(5*time.Millisecond)))
 	w := b.watch(watching("w", "a"))
@@ -158,8 +158,8 @@ func TestPresenceOfAFrontThatLetsGo(t *testing.T) {
 	b.sleeps() // the room waits for nothing any more
 }
 
-// TestPresenceOfACrowd opens more streams at once than one event can list.
-func TestPresenceOfACrowd(t *testing.T) {
+// TestPresenceOfVeryManyStreams opens more streams at once than one event can list.
+func TestPresenceOfVeryManyStreams(t *testing.T) {
 	b := open(t, memory(t, 10), nil)
 	w := b.watch(watching("w", "a"))
 	w.sees("w")

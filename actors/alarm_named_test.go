@@ -13,7 +13,7 @@ import (
 )
 
 // TestAlarmsWithNames sets several alarms with names and one without, and opens the node again. The
-// alarms must ring in the order of their times.
+// alarms must fire in the order of their times.
 func TestAlarmsWithNames(t *testing.T) {
 	store := memory(t, 10)
 	s := newSleeper(nil)
@@ -33,7 +33,7 @@ func TestAlarmsWithNames(t *testing.T) {
 	b = open(t, store, with(kind(s)))
 	var names []string
 	for range 4 {
-		names = append(names, s.rang(t).Name)
+		names = append(names, s.nextAlarm(t).Name)
 	}
 	if want := []string{"first", "same", "moved", ""}; !slices.Equal(names, want) {
 		t.Errorf("called %q, want %q", names, want)
@@ -53,7 +53,7 @@ func TestAlarmsWithNames(t *testing.T) {
 	})
 }
 
-// TestRepeatingAlarm checks that a repeating alarm rings at its interval, and not at once for each
+// TestRepeatingAlarm checks that a repeating alarm fires at its interval, and not at once for each
 // time that it has missed.
 func TestRepeatingAlarm(t *testing.T) {
 	t.Parallel()
@@ -65,7 +65,7 @@ func TestRepeatingAlarm(t *testing.T) {
 		return c.Storage().Schedule("tick", began.Add(-10*time.Second), time.Second)
 	})
 	for n := range 3 {
-		if r := s.rang(t); r.Name != "tick" || time.Since(began) < time.Duration(n)*time.Second-time.Second {
+		if r := s.nextAlarm(t); r.Name != "tick" || time.Since(began) < time.Duration(n)*time.Second-time.Second {
 			t.Errorf("call %d: %+v after %v", n+1, r, time.Since(began))
 		}
 	}

@@ -1,30 +1,28 @@
 package room
 
 import (
-	"errors"
-
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replica"
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// order is where a room writes its turns: on this node's disk alone, or on the disks of its replica
+// journal is where a room writes its turns: on this node's disk alone, or on the disks of its replica
 // set. Its methods do not block. It calls the room's method opened first, then committed for the
 // turns that the room appends, and closed when the room can't write any more.
-type order interface {
+type journal interface {
 	// append begins to commit the room's next turn. Head is the state of the room after it.
 	append(t persistence.Turn, head persistence.Head) error
 	// full reports whether append would refuse a turn now.
 	full() bool
 	// confirm asks whether this node still owns the room. It returns true if that is certain
-	// already. Otherwise the order calls the room's method confirmed later.
+	// already. Otherwise the journal calls the room's method confirmed later.
 	confirm() bool
 	// reachable reports whether a commit can succeed at the moment.
 	reachable() bool
-	// settled reports whether the room may sleep, because all its replicas are up to date.
-	settled() bool
-	// release ends the use of the order. After that, it does not call the room any more.
+	// caughtUp reports whether the room may sleep, because all its replicas are up to date.
+	caughtUp() bool
+	// release ends the use of the journal. After that, it does not call the room any more.
 	release()
 }
 
@@ -32,25 +30,25 @@ type order interface {
 type contents struct {
 	persistence.Snapshot
 
-	epoch      uint64              // of the room's next messages
-	lineage    persistence.Lineage // with this epoch; used to check ids
-	past       []uint64            // epochs in which a client may have seen the room empty
-	start      uint64              // of the position before the first message
-	copies, of int                 // how many disks hold it at least, and how many should
-	damaged    bool                // some of the committed messages are lost
+	epoch                    uint64              // of the room's next messages
+	lineage                  persistence.Lineage // with this epoch; used to check ids
+	past                     []uint64            // epochs in which a client may have seen the room empty
+	start                    uint64              // replicaSetSize the position before the first message
+	replicas, replicaSetSize int                 // how many disks hold it at least, and how many should
+	damaged                  bool                // some of the committed messages are lost
 }
 
-// localOrder writes to this node's disk alone.
-type localOrder struct{ room *room }
+// localJournal writes to this node's disk alone.
+type localJournal struct{ room *room }
 
-func (rs *Rooms) openLocal(r *room) order {
-	o := localOrder{r}
+func (rs *Rooms) openLocal(r *room) journal {
+	o := localJournal{r}
 	go o.load()
 	return o
 }
 
 // load reads the room when there is enough memory for it.
-func (o localOrder) load() {
+func (o localJournal) load() {
 	c, err := o.read()
 	o.room.post(func() {
 		if err != nil {
@@ -61,7 +59,7 @@ func (o localOrder) load() {
 	})
 }
 
-func (o localOrder) read() (*contents, error) {
+func (o localJournal) read() (*contents, error) {
 	r, log := o.room, o.room.cfg.Logger
 	if !r.cfg.Budget.Wait(r.rooms.stop, func() bool { return true }) {
 		return nil, rpc.ErrOverloaded
@@ -77,7 +75,7 @@ func (o localOrder) read() (*contents, error) {
 	}
 	c := &contents{
 		Snapshot: persistence.Snapshot{Head: state.Head, History: state.History, Keys: state.Keys, Storage: state.Storage},
-		lineage:  state.Lineage, copies: 1, of: 1, damaged: state.Damaged,
+		lineage:  state.Lineage, replicas: 1, replicaSetSize: 1, damaged: state.Damaged,
 	}
 	life := r.cfg.Store.Life()
 	if c.lineage.Current() < life.Epoch {
@@ -88,37 +86,37 @@ func (o localOrder) read() (*contents, error) {
 }
 
 // Committed implements persistence.Owner.
-func (o localOrder) Committed(n int, err error) {
+func (o localJournal) Committed(n int, err error) {
 	o.room.post(func() { o.room.committed(n, 1, 1, err) })
 }
 
-func (o localOrder) append(t persistence.Turn, head persistence.Head) error {
+func (o localJournal) append(t persistence.Turn, head persistence.Head) error {
 	return o.room.cfg.Committer.Submit(persistence.Write{Room: o.room.key, Turn: &t, Head: head}, o)
 }
 
-func (o localOrder) full() bool      { return o.room.cfg.Committer.Full() }
-func (o localOrder) confirm() bool   { return true }
-func (o localOrder) reachable() bool { return true }
-func (o localOrder) settled() bool   { return true }
-func (o localOrder) release()        {}
+func (o localJournal) full() bool      { return o.room.cfg.Committer.Full() }
+func (o localJournal) confirm() bool   { return true }
+func (o localJournal) reachable() bool { return true }
+func (o localJournal) caughtUp() bool  { return true }
+func (o localJournal) release()        {}
 
-// replicatedOrder writes to the disks of the replica set.
-type replicatedOrder struct {
+// replicatedJournal writes to the disks of the replica set.
+type replicatedJournal struct {
 	room *room
 	own  *replica.Ownership
 
 	// Written by the replica, under its lock.
-	turn uint64 // newest committed
-	of   int    // members of the replica set
+	turn           uint64 // newest committed
+	replicaSetSize int    // members of the replica set
 }
 
-func (rs *Rooms) openReplicated(r *room) order {
-	o := &replicatedOrder{room: r}
+func (rs *Rooms) openReplicated(r *room) journal {
+	o := &replicatedJournal{room: r}
 	o.own = rs.cfg.Replicas.Acquire(r.key, o)
 	return o
 }
 
-func (o *replicatedOrder) append(t persistence.Turn, head persistence.Head) error {
+func (o *replicatedJournal) append(t persistence.Turn, head persistence.Head) error {
 	if o.full() {
 		return persistence.ErrBusy
 	}
@@ -126,42 +124,42 @@ func (o *replicatedOrder) append(t persistence.Turn, head persistence.Head) erro
 	return nil
 }
 
-func (o *replicatedOrder) full() bool { return o.room.cfg.Committer.Full() }
+func (o *replicatedJournal) full() bool { return o.room.cfg.Committer.Full() }
 
-func (o *replicatedOrder) confirm() bool {
+func (o *replicatedJournal) confirm() bool {
 	o.own.Confirm()
 	return false
 }
 
-func (o *replicatedOrder) reachable() bool { return o.own.Reachable() }
-func (o *replicatedOrder) settled() bool   { return o.own.CaughtUp() }
-func (o *replicatedOrder) release()        { o.own.Release() }
+func (o *replicatedJournal) reachable() bool { return o.own.Reachable() }
+func (o *replicatedJournal) caughtUp() bool  { return o.own.CaughtUp() }
+func (o *replicatedJournal) release()        { o.own.Release() }
 
 // Owned implements replica.Owner.
-func (o *replicatedOrder) Owned(e replication.Owned) {
+func (o *replicatedJournal) Owned(e replication.Owned) {
 	c := &contents{Snapshot: e.Snapshot, epoch: e.Epoch, lineage: e.Snapshot.Lineage, past: []uint64{e.Birth}, start: e.Birth}
 	if sets := o.room.cfg.Place.ReplicaSets(o.room.key); len(sets) > 0 {
 		newest := sets[len(sets)-1]
-		c.copies, c.of = newest.Quorum(), len(newest.Members)
+		c.replicas, c.replicaSetSize = newest.Quorum(), len(newest.Members)
 	}
-	o.turn, o.of = e.Snapshot.Turn, c.of
+	o.turn, o.replicaSetSize = e.Snapshot.Turn, c.replicaSetSize
 	o.room.post(func() { o.room.opened(c) })
 }
 
 // Committed implements replica.Owner.
-func (o *replicatedOrder) Committed(e replication.Committed) {
-	n, of := int(e.Turn-o.turn), o.of
+func (o *replicatedJournal) Committed(e replication.Committed) {
+	n, replicaSetSize := int(e.Turn-o.turn), o.replicaSetSize
 	o.turn = e.Turn
-	o.room.post(func() { o.room.committed(n, e.Replicas, of, nil) })
+	o.room.post(func() { o.room.committed(n, e.Replicas, replicaSetSize, nil) })
 }
 
 // Confirmed implements replica.Owner.
-func (o *replicatedOrder) Confirmed(e replication.Confirmed) {
+func (o *replicatedJournal) Confirmed(e replication.Confirmed) {
 	o.room.post(func() { o.room.confirmed(e.N) })
 }
 
 // Deposed implements replica.Owner.
-func (o *replicatedOrder) Deposed(reason replication.Reason) {
+func (o *replicatedJournal) Deposed(reason replication.Reason) {
 	err := rpc.ErrNotOwner
 	switch reason {
 	case replication.ReasonNoQuorum:
@@ -172,10 +170,4 @@ func (o *replicatedOrder) Deposed(reason replication.Reason) {
 		err = rpc.ErrOverloaded
 	}
 	o.room.post(func() { o.room.closed(err) })
-}
-
-// movedHere reports whether the room ended because its replica set has changed, and this node still
-// owns it.
-func (r *room) movedHere() bool {
-	return errors.Is(r.ended, rpc.ErrNotOwner) && r.keys != nil && r.cfg.Place.Owns(r.key)
 }

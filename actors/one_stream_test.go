@@ -67,7 +67,7 @@ func TestOneStreamAUser(t *testing.T) {
 }
 
 // userOf returns a user whose own room belongs to the node.
-func (f *fleet) userOf(owner string) string {
+func (f *testCluster) userOf(owner string) string {
 	ring := f.Node(owner).View().Ring()
 	for i := 0; ; i++ {
 		user := fmt.Sprint("user-", i)
@@ -81,7 +81,7 @@ func (f *fleet) userOf(owner string) string {
 // TestOneStreamAUserInACluster opens streams of a user at several nodes, while the room of the user
 // moves.
 func TestOneStreamAUserInACluster(t *testing.T) {
-	f := newFleet(t, "n1", "n2", "n3")
+	f := newCluster(t, "n1", "n2", "n3")
 	n1, n3 := f.nodes["n1"], f.nodes["n3"]
 	user := f.userOf("n2")
 	room := f.roomOf("n1")

@@ -11,18 +11,18 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// kindFleet is a fleet whose nodes have the test kind. All its rooms share one behaviour.
-type kindFleet struct {
-	*fleet
+// kindCluster is a cluster whose nodes have the test kind. All its rooms share one behaviour.
+type kindCluster struct {
+	*testCluster
 	kind actors.Kind
 }
 
-func newKindFleet(t *testing.T, k actors.Kind, names ...string) *kindFleet {
-	return &kindFleet{kind: k, fleet: newFleetOf(t, with(k), names...)}
+func newKindCluster(t *testing.T, k actors.Kind, names ...string) *kindCluster {
+	return &kindCluster{kind: k, testCluster: newClusterOf(t, with(k), names...)}
 }
 
 // rooms returns the names of n rooms of the test kind that the node owns.
-func (f *kindFleet) rooms(owner string, n int) []string {
+func (f *kindCluster) rooms(owner string, n int) []string {
 	f.t.Helper()
 	ring := f.Node(owner).View().Ring()
 	var names []string
@@ -34,7 +34,7 @@ func (f *kindFleet) rooms(owner string, n int) []string {
 	return names
 }
 
-func (f *kindFleet) roomOf(owner string) string { return f.rooms(owner, 1)[0] }
+func (f *kindCluster) roomOf(owner string) string { return f.rooms(owner, 1)[0] }
 
 // definitely repeats something until its outcome is known, or until the timeout.
 func definitely[T any](try func() (T, error)) (got T, err error) {
@@ -48,21 +48,21 @@ func definitely[T any](try func() (T, error)) (got T, err error) {
 }
 
 // insist repeats a call until its outcome is known.
-func (b *bench) insist(c actors.Call) (actors.Reply, error) {
+func (b *testNode) insist(c actors.Call) (actors.Reply, error) {
 	return definitely(func() (actors.Reply, error) { return b.Call(ctx(b.t), c) })
 }
 
 // insistOn repeats a publish until its outcome is known.
-func (b *bench) insistOn(p actors.Publication) (actors.Receipt, error) {
+func (b *testNode) insistOn(p actors.Publication) (actors.Receipt, error) {
 	return definitely(func() (actors.Receipt, error) { return b.Publish(ctx(b.t), p) })
 }
 
 // create creates a room of the test kind without a name.
-func (b *bench) create() (persistence.RoomKey, error) {
+func (b *testNode) create() (persistence.RoomKey, error) {
 	return definitely(func() (persistence.RoomKey, error) { return b.Create(ctx(b.t), testKind) })
 }
 
 // find finds a room of the test kind by its object id.
-func (b *bench) find(id string) (persistence.RoomKey, error) {
+func (b *testNode) find(id string) (persistence.RoomKey, error) {
 	return definitely(func() (persistence.RoomKey, error) { return b.Find(ctx(b.t), testKind, id) })
 }

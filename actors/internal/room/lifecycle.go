@@ -1,6 +1,7 @@
 package room
 
 import (
+	"errors"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/delivery"
@@ -19,7 +20,7 @@ func (r *room) opened(c *contents) {
 		r.cfg.Logger.Error("room lost part of its history to damage", "room", r.key.Name, "kept", len(c.History))
 	}
 	r.epoch, r.lineage, r.past, r.last = c.epoch, c.lineage, c.past, c.Last
-	r.head, r.turn, r.copies, r.of = c.Head, c.Turn, c.copies, c.of
+	r.head, r.turn, r.replicas, r.replicaSetSize = c.Head, c.Turn, c.replicas, c.replicaSetSize
 	if r.last.Seq == 0 {
 		r.last.Epoch = c.start
 	}
@@ -27,7 +28,7 @@ func (r *room) opened(c *contents) {
 	if erased := erasedIn(c.Storage); erased.Through > 0 || len(erased.Seqs) > 0 {
 		r.history.erase(&erased)
 	}
-	r.show()
+	r.updateStatus()
 	r.keys = newKeys(c.Keys)
 	r.state = starting
 	var storage *persistence.Storage
@@ -50,16 +51,16 @@ func (r *room) opened(c *contents) {
 
 // started opens the room when its code has run Start. If Start failed, all requests are refused for
 // a while, so that the room is not started again and again.
-func (r *room) started(e ended) {
+func (r *room) started(e taskResult) {
 	if e.err != nil {
 		r.refuseAll(e.err)
-	} else if r.conclude(e, nil); r.state == starting {
+	} else if r.endTurn(e, nil); r.state == starting {
 		r.serve()
 	}
 }
 
-// startAgain is how long a room refuses requests after it could not start.
-const startAgain = time.Second
+// startRetryDelay is how long a room refuses requests after it could not start.
+const startRetryDelay = time.Second
 
 // refuseAll refuses all requests for a while, and then ends the room.
 func (r *room) refuseAll(err error) {
@@ -70,7 +71,7 @@ func (r *room) refuseAll(err error) {
 		r.redirect(m)
 	}
 	r.stash = nil
-	time.AfterFunc(startAgain, func() {
+	time.AfterFunc(startRetryDelay, func() {
 		r.post(func() {
 			if r.state == refusing {
 				r.fail()
@@ -82,10 +83,10 @@ func (r *room) refuseAll(err error) {
 // serve begins to handle messages.
 func (r *room) serve() {
 	r.state = open
-	r.show()
+	r.updateStatus()
 	r.catchUpHubs()
 	r.presence.awaitAbsent()
-	if r.announced = r.run.has.Connect != nil || r.run.has.Disconnect != nil || r.run.tellsOutside; r.announced {
+	if r.announced = r.run.has.Connect != nil || r.run.has.Disconnect != nil || r.run.hasHooks; r.announced {
 		r.announcer.open(r.run.storage)
 	}
 	r.streamsChanged()
@@ -117,8 +118,8 @@ func (r *room) trySleep() {
 	idle := r.cfg.Budget.IdleTimeout(r.cfg.Idle)
 	// If there is too little memory, the room does not wait for replicas that are behind, because
 	// most replicas have everything.
-	settled := idle < r.cfg.Idle || r.order.settled()
-	if r.busy() || quiet < idle || !r.tidyOutbox() || !settled {
+	caughtUp := idle < r.cfg.Idle || r.journal.caughtUp()
+	if r.busy() || quiet < idle || !r.cleanOutbox() || !caughtUp {
 		r.idle.after(max(r.cfg.Idle-quiet, r.cfg.Idle/10), r.trySleep)
 		return
 	}
@@ -130,7 +131,7 @@ func (r *room) trySleep() {
 	r.outbox.Sleep()
 	r.state = gone
 	r.abandon()
-	r.order.release()
+	r.journal.release()
 	r.cfg.Metrics.Passivations.Inc()
 	r.cfg.Actors.Stop(r.self)
 }
@@ -141,9 +142,9 @@ func (r *room) busy() bool {
 		len(r.announcer.missing) > 0 || len(r.away) > 0
 }
 
-// tidyOutbox reports whether the room may sleep as far as the sinks are concerned. If the outbox
-// only has to clean up on disk before that, tidyOutbox begins to do so.
-func (r *room) tidyOutbox() bool {
+// cleanOutbox reports whether the room may sleep as far as the sinks are concerned. If the outbox
+// only has to clean up on disk before that, cleanOutbox begins to do so.
+func (r *room) cleanOutbox() bool {
 	if !r.outbox.Sleeps(r.now()) {
 		return false
 	}
@@ -209,7 +210,7 @@ func (r *room) abandon() {
 	for q := range r.held {
 		r.giveUpHeld(q)
 	}
-	clear(r.asking)
+	clear(r.inProgress)
 }
 
 // leaveIfDone ends a failed room when none of its turns waits for a commit. The room's next owner
@@ -232,7 +233,7 @@ func (r *room) leaveIfDone() {
 		r.redirect(m)
 	}
 	r.stash = nil
-	r.order.release()
+	r.journal.release()
 	if stays {
 		r.rooms.Wake(r.key)
 	} else {
@@ -270,4 +271,10 @@ func (r *room) refuse(m message, err error) {
 	case *rpc.Request:
 		m.from.answer(rpc.Failed(err))
 	}
+}
+
+// movedHere reports whether the room ended because its replica set has changed, and this node still
+// owns it.
+func (r *room) movedHere() bool {
+	return errors.Is(r.ended, rpc.ErrNotOwner) && r.keys != nil && r.cfg.Place.Owns(r.key)
 }

@@ -22,8 +22,8 @@ type presence struct {
 
 type person struct{ ID, Client, User, Node, Since string }
 
-// crowd is what a client knows from its stream about the subscribers of a room.
-type crowd struct {
+// presenceView is what a client knows from its stream about the subscribers of a room.
+type presenceView struct {
 	*stream
 	room   string
 	here   map[string]person
@@ -40,13 +40,13 @@ func watching(client string, rooms ...string) actors.SubscribeRequest {
 	return req
 }
 
-func (b *bench) watch(req actors.SubscribeRequest) *crowd {
+func (b *testNode) watch(req actors.SubscribeRequest) *presenceView {
 	b.t.Helper()
-	return &crowd{stream: b.connect(req).greeted(), room: req.Rooms[0].Name}
+	return &presenceView{stream: b.connect(req).greeted(), room: req.Rooms[0].Name}
 }
 
 // take applies an event if it is a "presence", and reports whether it is one.
-func (c *crowd) take(e sse.Event) bool {
+func (c *presenceView) take(e sse.Event) bool {
 	c.t.Helper()
 	if e.Name != "presence" {
 		return false
@@ -83,7 +83,7 @@ func (c *crowd) take(e sse.Event) bool {
 
 // sees reads events until exactly these clients are on the room. It ignores all events but
 // "presence".
-func (c *crowd) sees(want ...string) {
+func (c *presenceView) sees(want ...string) {
 	c.t.Helper()
 	slices.Sort(want)
 	for c.here == nil || c.count != len(want) || !slices.Equal(c.clients(), want) {
@@ -97,7 +97,7 @@ func (c *crowd) sees(want ...string) {
 }
 
 // clients returns the clients that are on the room, sorted.
-func (c *crowd) clients() []string {
+func (c *presenceView) clients() []string {
 	var all []string
 	for p := range maps.Values(c.here) {
 		all = append(all, p.Client)
@@ -107,7 +107,7 @@ func (c *crowd) clients() []string {
 }
 
 // counted checks how many events of a type have arrived.
-func (c *crowd) counted(t testing.TB, kind string, want int) {
+func (c *presenceView) counted(t testing.TB, kind string, want int) {
 	t.Helper()
 	n := 0
 	for _, f := range c.frames {

@@ -13,7 +13,7 @@ import (
 )
 
 // TestAlarmIsTriedAgain lets an alarm fail once: with an error, with a panic, and because it takes
-// too long. What the failed call did is undone, and the alarm rings again after two seconds.
+// too long. What the failed call did is undone, and the alarm fires again after two seconds.
 func TestAlarmIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	fails := map[string]func() error{
@@ -44,7 +44,7 @@ func TestAlarmIsTriedAgain(t *testing.T) {
 	// The first call of "overrun" does not end, so it is not reported.
 	want := map[string]int{"error": 2, "panic": 2, "overrun": 1}
 	for range 5 {
-		r := s.rang(t)
+		r := s.nextAlarm(t)
 		want[r.room]--
 		// Times are cut to milliseconds.
 		if r.RetryCount > 0 && r.at.Sub(began) < 2*time.Second-time.Millisecond {
@@ -81,7 +81,7 @@ func due(t testing.TB, room string, retry uint32) persistence.Store {
 func TestAlarmIsGivenUp(t *testing.T) {
 	s := newSleeper(func(*actors.Context, actors.AlarmInfo) error { return errors.New("never") })
 	b := open(t, due(t, "a", actors.MaxAlarmRetries), with(kind(s)))
-	if r := s.rang(t); r.room != "a" || r.RetryCount != actors.MaxAlarmRetries {
+	if r := s.nextAlarm(t); r.room != "a" || r.RetryCount != actors.MaxAlarmRetries {
 		t.Errorf("%+v", r)
 	}
 	wait.Until(t, "no alarm is set", func() bool {
@@ -90,25 +90,25 @@ func TestAlarmIsGivenUp(t *testing.T) {
 	})
 }
 
-// TestAlarmOfASleepingRoom checks that an alarm also rings if the room sleeps, and that the room
+// TestAlarmOfASleepingRoom checks that an alarm also fires if the room sleeps, and that the room
 // goes back to sleep.
 func TestAlarmOfASleepingRoom(t *testing.T) {
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), all(with(kind(s)), idle(5*time.Millisecond)))
 	s.set(b, "a", time.Now().Add(150*time.Millisecond))
 	b.sleeps()
-	if r := s.rang(t); r.room != "a" {
+	if r := s.nextAlarm(t); r.room != "a" {
 		t.Errorf("%+v", r)
 	}
 	b.sleeps()
 	s.set(b, "a", time.Now().Add(50*time.Millisecond))
 	b.sleeps()
-	s.rang(t)
+	s.nextAlarm(t)
 	b.sleeps()
 }
 
 // TestAlarmSurvivesARestart closes a node before an alarm is due, and opens another one on the same
-// store. The alarm rings there.
+// store. The alarm fires there.
 func TestAlarmSurvivesARestart(t *testing.T) {
 	s := newSleeper(nil)
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
@@ -116,11 +116,11 @@ func TestAlarmSurvivesARestart(t *testing.T) {
 		b := open(t, store, with(kind(s)))
 		s.set(b, "a", time.Now().Add(wait))
 		b.close()
-		early := len(s.rings) == 0
+		early := len(s.fires) == 0
 		if early {
 			open(t, store, with(kind(s)))
 		}
-		if r := s.rang(t); r.room != "a" || r.RetryCount != 0 {
+		if r := s.nextAlarm(t); r.room != "a" || r.RetryCount != 0 {
 			t.Errorf("%+v", r)
 		}
 		if early { // otherwise the machine was too slow, and the test tries again
@@ -149,7 +149,7 @@ func TestAlarmOfAKindWithoutOne(t *testing.T) {
 	})
 }
 
-// TestAlarmsOfManyRooms checks that the alarm of each of many rooms rings once.
+// TestAlarmsOfManyRooms checks that the alarm of each of many rooms fires once.
 func TestAlarmsOfManyRooms(t *testing.T) {
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), all(with(kind(s)), idle(time.Millisecond)))
@@ -166,16 +166,16 @@ func TestAlarmsOfManyRooms(t *testing.T) {
 		}
 	}
 	for range len(want) {
-		if r := s.rang(t); !want[r.room] {
-			t.Errorf("%+v rings twice", r)
+		if r := s.nextAlarm(t); !want[r.room] {
+			t.Errorf("%+v fires twice", r)
 		} else {
 			want[r.room] = false
 		}
 	}
 }
 
-// TestAlarmForTheSameTime sets an alarm again when it rings, for the time that has just passed or
-// for the zero time. It rings again each time, at once.
+// TestAlarmForTheSameTime sets an alarm again when it fires, for the time that has just passed or
+// for the zero time. It fires again each time, at once.
 func TestAlarmForTheSameTime(t *testing.T) {
 	t.Parallel()
 	const times = 3
@@ -183,9 +183,9 @@ func TestAlarmForTheSameTime(t *testing.T) {
 		"then": func(a actors.AlarmInfo) time.Time { return a.Scheduled },
 		"zero": func(actors.AlarmInfo) time.Time { return time.Time{} },
 	} {
-		rung := 0
+		fired := 0
 		s := newSleeper(func(c *actors.Context, a actors.AlarmInfo) error {
-			if rung++; rung == times {
+			if fired++; fired == times {
 				return nil
 			}
 			return c.Storage().SetAlarm(at(a))
@@ -193,13 +193,13 @@ func TestAlarmForTheSameTime(t *testing.T) {
 		b := open(t, memory(t, 10), with(kind(s)))
 		s.set(b, name, at(actors.AlarmInfo{Scheduled: time.Now()}))
 		for range times {
-			s.rang(t)
+			s.nextAlarm(t)
 		}
 	}
 }
 
 // TestAlarmFallsDueMeanwhile replaces an alarm that is due already, but still waits for another
-// call to end. The new alarm also becomes due before it can ring. It must ring, for its own time.
+// call to end. The new alarm also becomes due before it can fire. It must fire, for its own time.
 func TestAlarmFallsDueMeanwhile(t *testing.T) {
 	t.Parallel()
 	s := newSleeper(nil)
@@ -234,7 +234,7 @@ func TestAlarmFallsDueMeanwhile(t *testing.T) {
 	passes(second.Add(20 * time.Millisecond))
 	close(last.opened)
 	calls.Wait()
-	if r := s.rang(t); !r.Scheduled.Equal(second) {
-		t.Errorf("it rings for %v, not %v", r.Scheduled, second)
+	if r := s.nextAlarm(t); !r.Scheduled.Equal(second) {
+		t.Errorf("it fires for %v, not %v", r.Scheduled, second)
 	}
 }

@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// alarmLook is how often a node checks the alarms of rooms that sleep, or that belonged to
+	// alarmPoll is how often a node checks the alarms of rooms that sleep, or that belonged to
 	// another node.
-	alarmLook = 200 * time.Millisecond
-	// longLook is the same for a node without a cluster, if no alarm is due earlier.
-	longLook = time.Hour
+	alarmPoll = 200 * time.Millisecond
+	// idlePoll is the same for a node without a cluster, if no alarm is due earlier.
+	idlePoll = time.Hour
 	// maxWoken is the maximum number of rooms that one check wakes for their alarms.
 	maxWoken = 1024
 )
@@ -21,23 +21,23 @@ const (
 // watch wakes the rooms of this node whose alarm is due, and frees memory if there is too little.
 // Rooms that are awake have timers of their own.
 func (rs *Rooms) watch() {
-	look := time.After(0)
+	poll := time.After(0)
 	for {
 		select {
 		case <-rs.stop:
 			return
-		case <-look:
+		case <-poll:
 			due := rs.wakeForAlarms()
-			if rs.FreeMemory() || rs.cfg.Replicas != nil || due < alarmLook {
-				look = tick.Next(alarmLook)
+			if rs.FreeMemory() || rs.cfg.Replicas != nil || due < alarmPoll {
+				poll = tick.Next(alarmPoll)
 			} else {
-				look = time.After(due)
+				poll = time.After(due)
 			}
 		case <-rs.slept:
-			look = tick.Next(alarmLook)
+			poll = tick.Next(alarmPoll)
 		case <-rs.cfg.Budget.Low():
 			rs.FreeMemory()
-			look = tick.Next(alarmLook)
+			poll = tick.Next(alarmPoll)
 		}
 	}
 }
@@ -46,7 +46,7 @@ func (rs *Rooms) watch() {
 // the next alarm.
 func (rs *Rooms) wakeForAlarms() (next time.Duration) {
 	until, woken := time.Now().UnixMilli(), 0
-	next = longLook
+	next = idlePoll
 	err := rs.cfg.Store.Alarms(math.MaxInt64-1, func(key persistence.RoomKey, at int64) bool {
 		if at > until {
 			next = min(next, time.Duration(at-until)*time.Millisecond)
