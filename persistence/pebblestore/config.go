@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -63,10 +64,7 @@ const (
 
 // Validate returns an error that lists all invalid values.
 func (c Config) Validate() error {
-	var errs []error
-	if err := c.Histories.Validate(); err != nil {
-		errs = append(errs, err)
-	}
+	errs := []error{c.Histories.Validate()}
 	if c.History < 0 || c.History > persistence.MaxHistory {
 		errs = append(errs, fmt.Errorf("history of %d messages, want 0 to %d", c.History, persistence.MaxHistory))
 	}
@@ -80,19 +78,10 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	if c.History == 0 {
-		c.History = persistence.DefaultHistory
-	}
-	if c.CacheBytes == 0 {
-		c.CacheBytes = defaultCacheBytes
-	}
-	if c.MemTableBytes == 0 {
-		c.MemTableBytes = defaultMemTableBytes
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	c.Logger = c.Logger.With("component", "pebblestore")
+	c.History = cmp.Or(c.History, persistence.DefaultHistory)
+	c.CacheBytes = cmp.Or(c.CacheBytes, defaultCacheBytes)
+	c.MemTableBytes = cmp.Or(c.MemTableBytes, defaultMemTableBytes)
+	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "pebblestore")
 	if c.Fatal == nil {
 		// The store has logged the error before it calls Fatal.
 		c.Fatal = func(error) { os.Exit(1) }
@@ -121,8 +110,9 @@ const (
 	filterBits = 10
 )
 
-// options returns the options for Pebble. lock is the lock of the directory.
-func (c Config) options(lock *pebble.Lock, logger pebbleLogger, d *disk) *pebble.Options {
+// options returns the options for Pebble. lock is the lock of the directory. fatal is called after
+// a write to the disk has failed.
+func (c Config) options(lock *pebble.Lock, fatal func(error), d *disk) *pebble.Options {
 	o := &pebble.Options{
 		// Pebble takes its memtables out of the cache, and keeps two of them even while it is idle.
 		CacheSize:                   c.CacheBytes + 2*c.MemTableBytes,
@@ -130,7 +120,7 @@ func (c Config) options(lock *pebble.Lock, logger pebbleLogger, d *disk) *pebble
 		EventListener:               eventListener(d),
 		FormatMajorVersion:          pebbleFormat,
 		Lock:                        lock,
-		Logger:                      logger,
+		Logger:                      pebbleLogger{log: c.Logger, fatal: fatal},
 		MaxOpenFiles:                maxOpenFiles,
 		MemTableSize:                uint64(c.MemTableBytes),
 		MemTableStopWritesThreshold: 4,
@@ -139,7 +129,7 @@ func (c Config) options(lock *pebble.Lock, logger pebbleLogger, d *disk) *pebble
 	if c.FS == vfs.Default {
 		o.WithFSDefaults() // reports a slow disk
 	}
-	o.FS = &logFS{FS: o.FS, fatal: logger.fatal, pause: d.pause}
+	o.FS = &logFS{FS: o.FS, fatal: fatal, pause: d.pause}
 	o.TargetFileSizes[0] = tableBytes
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)

@@ -130,7 +130,7 @@ func TestCrashWhileCopying(t *testing.T) {
 		scripts = append(scripts, newScript(t, i, length))
 	}
 	write := func(i int, n uint64) persistence.Write { return scripts[i].writes[(n-1)%length] }
-	crashWhileWriting(t, write, func(t *testing.T, s *pebblestore.Store, i int, acked, handedIn uint64) {
+	crashWhileWriting(t, write, func(t *testing.T, s *pebblestore.Store, i int, acked, submitted uint64) {
 		st, err := s.Load(testRoom(i))
 		if err != nil {
 			t.Fatal(err)
@@ -139,12 +139,12 @@ func TestCrashWhileCopying(t *testing.T) {
 		if acked == 0 && sameState(st, &persistence.State{}) {
 			return
 		}
-		for n := max(acked, 1); n <= handedIn; n++ {
+		for n := max(acked, 1); n <= submitted; n++ {
 			if sameState(st, scripts[i].states[(n-1)%length]) {
 				return
 			}
 		}
-		t.Errorf("room %d is as none of the writes %d to %d left it: %+v", i, acked, handedIn, st)
+		t.Errorf("room %d is not in the state after any of the writes %d to %d: %+v", i, acked, submitted, st)
 	})
 }
 
@@ -168,7 +168,7 @@ func checkIndexes(t *testing.T, s *pebblestore.Store, i int, st *persistence.Sta
 		want = append(want, st.Alarm.At)
 	}
 	if err != nil || !slices.Equal(at, want) {
-		t.Errorf("room %d has the alarm %+v and is called at %v, %v", i, st.Alarm, at, err)
+		t.Errorf("room %d has the alarm %+v but Alarms shows %v, %v", i, st.Alarm, at, err)
 	}
 }
 

@@ -76,7 +76,7 @@ func checkState(t *testing.T, i int, st *persistence.State) {
 		}
 	}
 	if whole := min(10, int(st.Last.Seq)); len(st.History) < whole && !st.Damaged {
-		t.Fatalf("room %d: history up to %v holds %d records and nothing is said", i, st.Last, len(st.History))
+		t.Fatalf("room %d: history up to %v holds %d records and no damage is reported", i, st.Last, len(st.History))
 	}
 }
 
@@ -121,8 +121,8 @@ func (w *tracker) run(t *testing.T, s *pebblestore.Store, rng *rand.Rand, stop <
 const crashRooms = 5
 
 // roomCheck fails the test unless room i is in the state after one of the writes from acked to
-// handedIn.
-type roomCheck func(t *testing.T, s *pebblestore.Store, i int, acked, handedIn uint64)
+// submitted.
+type roomCheck func(t *testing.T, s *pebblestore.Store, i int, acked, submitted uint64)
 
 // crashWhileWriting cuts the power several times during the writes, and then checks every room.
 func crashWhileWriting(t *testing.T, write func(i int, n uint64) persistence.Write, check roomCheck) {
@@ -149,11 +149,11 @@ func crashWhileWriting(t *testing.T, write func(i int, n uint64) persistence.Wri
 				w.mu.Unlock()
 				after := &disk{fs: d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: d.rng})}
 				w.mu.Lock()
-				handedIn := slices.Clone(w.next)
+				submitted := slices.Clone(w.next)
 				w.mu.Unlock()
 				checkAfterCut(t, after, life, func(s *pebblestore.Store) {
 					for i := range crashRooms {
-						check(t, s, i, acked[i], handedIn[i])
+						check(t, s, i, acked[i], submitted[i])
 					}
 				})
 			}
@@ -174,10 +174,10 @@ func checkAfterCut(t *testing.T, d *disk, before persistence.Life, check func(*p
 // TestCrashWhileCommitting checks that all messages that were acknowledged before a power cut are
 // still there.
 func TestCrashWhileCommitting(t *testing.T) {
-	crashWhileWriting(t, testWrite, func(t *testing.T, s *pebblestore.Store, i int, acked, handedIn uint64) {
+	crashWhileWriting(t, testWrite, func(t *testing.T, s *pebblestore.Store, i int, acked, submitted uint64) {
 		st := checkRoom(t, s, i)
-		if st.Damaged || st.Last.Seq < acked || st.Last.Seq > handedIn {
-			t.Errorf("room %d ends at %v, want %d to %d (damaged: %v)", i, st.Last, acked, handedIn, st.Damaged)
+		if st.Damaged || st.Last.Seq < acked || st.Last.Seq > submitted {
+			t.Errorf("room %d ends at %v, want %d to %d (damaged: %v)", i, st.Last, acked, submitted, st.Damaged)
 		}
 	})
 }

@@ -185,7 +185,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestMetricsTellHowMuchOfTheDiskIsFree(t *testing.T) {
+func TestMetricsShowFreeSpace(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	cfg := testConfig(t)
 	cfg.Registerer = registry

@@ -117,7 +117,7 @@ func checkPebbleFormat(fsys vfs.FS, dir string) error {
 		return fmt.Errorf("format marker %q: %w", text, persistence.ErrCorrupt)
 	}
 	if newest := uint64(pebble.FormatNewest); version > newest {
-		return fmt.Errorf("table format %d, known is %d: %w", version, newest, persistence.ErrFormat)
+		return fmt.Errorf("table format %d, but this program reads only up to %d: %w", version, newest, persistence.ErrFormat)
 	}
 	return nil
 }
@@ -136,36 +136,36 @@ func checkPebbleFormat(fsys vfs.FS, dir string) error {
 // that don't store the time.
 const cleanName = "parlor-clean"
 
-// ending says how the store was closed the last time.
-type ending uint8
+// closeState says how the store was closed the last time.
+type closeState uint8
 
 const (
-	endUnclean ending = iota
-	endClean
-	endCopied // closed cleanly, but the directory is a copy, which may be old
+	closedUnclean closeState = iota
+	closedClean
+	closedAndCopied // closed cleanly, but the directory is a copy, which may be old
 )
 
-// lastEnd returns how the store in dir was closed the last time. It changes nothing.
-func lastEnd(fsys vfs.FS, dir string) (ending, error) {
+// lastClose returns how the store in dir was closed the last time. It changes nothing.
+func lastClose(fsys vfs.FS, dir string) (closeState, error) {
 	marker, made, err := readMarker(fsys, fsys.PathJoin(dir, cleanName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return endUnclean, nil
+		return closedUnclean, nil
 	}
 	if err != nil {
-		return endUnclean, fmt.Errorf("read clean marker: %w", err)
+		return closedUnclean, fmt.Errorf("read clean marker: %w", err)
 	}
 	want, err := describeStore(fsys, dir)
 	if err != nil {
-		return endUnclean, err
+		return closedUnclean, err
 	}
 	store, rest, _ := bytes.Cut(marker, []byte{'\n'})
 	switch {
 	case !bytes.Equal(store, want):
-		return endUnclean, nil
+		return closedUnclean, nil
 	case len(rest) > 0 && !bytes.Equal(rest, made):
-		return endCopied, nil
+		return closedAndCopied, nil
 	}
-	return endClean, nil
+	return closedClean, nil
 }
 
 // readMarker returns the content of the file, and the second line that it should have.
@@ -175,11 +175,11 @@ func readMarker(fsys vfs.FS, name string) (text, made []byte, err error) {
 		return nil, nil, err
 	}
 	text, err = io.ReadAll(f)
-	return text, madeLine(f), errors.Join(err, f.Close())
+	return text, createdLine(f), errors.Join(err, f.Close())
 }
 
-// madeLine returns a line that says when the file was created, or nil if that is unknown.
-func madeLine(f vfs.File) []byte {
+// createdLine returns a line that says when the file was created, or nil if that is unknown.
+func createdLine(f vfs.File) []byte {
 	if f.Fd() == vfs.InvalidFd {
 		return nil
 	}
@@ -202,7 +202,7 @@ func markClean(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("write clean marker: %w", err)
 	}
-	_, err = f.Write(slices.Concat(text, []byte{'\n'}, madeLine(f)))
+	_, err = f.Write(slices.Concat(text, []byte{'\n'}, createdLine(f)))
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write clean marker: %w", err)
 	}

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// hangReport is how long a report from Pebble that a write hangs is valid. Pebble repeats it
+	// hangReportTTL is how long a report from Pebble that a write hangs is valid. Pebble repeats it
 	// every two seconds.
-	hangReport = 3 * time.Second
+	hangReportTTL = 3 * time.Second
 	// retryPause is how long the store waits after a table could not be written. Pebble itself
 	// would try again immediately and without end.
 	retryPause = time.Second
@@ -55,7 +55,7 @@ func (d *disk) trouble() DiskTrouble {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	if since := now.Sub(d.hungAt); !d.hungAt.IsZero() && since < hangReport {
+	if since := now.Sub(d.hungAt); !d.hungAt.IsZero() && since < hangReportTTL {
 		return DiskTrouble{Why: "a write to the disk hangs", For: d.hung + since}
 	}
 	if !d.failed.IsZero() {
@@ -64,17 +64,17 @@ func (d *disk) trouble() DiskTrouble {
 	return DiskTrouble{}
 }
 
-// slow is called repeatedly while a write hangs.
-func (d *disk) slow(info pebble.DiskSlowInfo) {
+// onSlow is called repeatedly while a write hangs.
+func (d *disk) onSlow(info pebble.DiskSlowInfo) {
 	d.mu.Lock()
 	d.hungAt, d.hung = time.Now(), info.Duration
 	d.mu.Unlock()
 	d.log.Warn("a write to the disk hangs", "path", info.Path, "op", info.OpType.String(), "for", info.Duration.Round(time.Second))
 }
 
-// background is called after an error in Pebble's background work. Some errors have a stack trace,
-// which is not logged.
-func (d *disk) background(err error) {
+// onBackgroundError is called after an error in Pebble's background work. Some errors have a stack
+// trace, which is not logged.
+func (d *disk) onBackgroundError(err error) {
 	d.metrics.backgroundErrors.Inc()
 	if !isFull(err) {
 		d.log.Error("tables can't be written or merged", "err", err.Error())
@@ -88,8 +88,8 @@ func (d *disk) background(err error) {
 	}
 }
 
-// wrote is called after a table was written.
-func (d *disk) wrote() {
+// onTableWritten is called after a table was written.
+func (d *disk) onTableWritten() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failed, d.err = time.Time{}, nil
@@ -104,22 +104,15 @@ func (d *disk) pause() {
 	if !failing {
 		return
 	}
-	timer := time.NewTimer(retryPause)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(retryPause):
 	case <-d.stopped:
 	}
 }
 
 // isFull reports whether the error means that the disk accepts no more data.
 func isFull(err error) bool {
-	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS} {
-		if errors.Is(err, full) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS)
 }
 
 // pebbleLogger sends Pebble's log to slog, and passes fatal errors to fatal. What Pebble logs about
@@ -149,22 +142,22 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 func eventListener(d *disk) *pebble.EventListener {
 	log, m := d.log, d.metrics
 	return &pebble.EventListener{
-		BackgroundError: d.background,
+		BackgroundError: d.onBackgroundError,
 		FlushEnd: func(info pebble.FlushInfo) {
 			if info.Err == nil {
-				d.wrote()
+				d.onTableWritten()
 			}
 		},
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
 			m.damaged.Inc()
 			log.Error("damaged table", "path", info.Path, "err", info.Details)
 		},
-		DiskSlow: d.slow,
+		DiskSlow: d.onSlow,
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
 			m.stalls.Inc()
 			log.Warn("writes wait for compaction", "reason", info.Reason)
 		},
-		WriteStallEnd: func() { log.Info("writes go on") },
+		WriteStallEnd: func() { log.Info("writes continue") },
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
 			log.Warn("little disk space left", "available_bytes", info.AvailBytes, "total_bytes", info.TotalBytes)
 		},

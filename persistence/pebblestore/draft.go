@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
@@ -59,14 +58,16 @@ func Restore(ctx context.Context, dir string, cfg Config, from *backup.Reader) (
 	defer wrap(&err, "restore to %q", dir)
 	h := from.Header()
 	if h.Store.Format > formatVersion {
-		return nil, fmt.Errorf("the store has format %d, known is %d: %w", h.Store.Format, formatVersion, persistence.ErrFormat)
+		return nil, fmt.Errorf("the store has format %d, but this program reads only up to %d: %w", h.Store.Format, formatVersion, persistence.ErrFormat)
 	}
 	full := cfg.withDefaults()
 	if err := makeDir(full.FS, dir); err != nil {
 		return nil, err
 	}
-	if names, err := contents(full.FS, dir); err != nil || len(names) > 0 {
-		return nil, errors.Join(err, notEmpty(names))
+	if names, err := contents(full.FS, dir); err != nil {
+		return nil, err
+	} else if len(names) > 0 {
+		return nil, fmt.Errorf("%w: it has %s", ErrNotEmpty, names[0])
 	}
 	work := full.FS.PathJoin(dir, unfinishedName)
 	if err := makeDir(full.FS, work); err != nil {
@@ -74,11 +75,11 @@ func Restore(ctx context.Context, dir string, cfg Config, from *backup.Reader) (
 	}
 	paths, err := unpack(ctx, full, work, from)
 	if err != nil {
-		return nil, errors.Join(err, empty(full.FS, dir))
+		return nil, errors.Join(err, emptyDir(full.FS, dir))
 	}
 	s, err := open(dir, cfg.asDraft(draftConfig{tables: paths, from: h.Store}))
 	if err != nil {
-		return nil, errors.Join(err, empty(full.FS, dir))
+		return nil, errors.Join(err, emptyDir(full.FS, dir))
 	}
 	return &Draft{store: s, created: true}, nil
 }
@@ -122,21 +123,16 @@ type Finished struct {
 func (d *Draft) Finish() (done Finished, err error) {
 	defer wrap(&err, "finish %q", d.store.dir)
 	s := d.store
-	highest, rooms, err := survey(s.db)
+	highest, rooms, err := highestEpoch(s.db)
 	if err != nil {
 		return Finished{}, errors.Join(err, s.Close())
 	}
 	life := s.life.Next(max(uint64(s.cfg.Now().UnixMilli()), highest+1))
 	done = Finished{Rooms: rooms, Life: life}
-	batch := s.db.NewBatch()
-	err = errors.Join(
-		batch.Set([]byte(keyLife), persistence.AppendLife(nil, life), nil),
-		batch.DeleteRange([]byte{prefixFence}, []byte{prefixFence + 1}, nil),
-	)
-	if err == nil {
-		err = s.apply(batch, pebble.Sync)
-	}
-	if err := errors.Join(err, s.Close()); err != nil {
+	b := s.newBatch()
+	b.set([]byte(keyLife), persistence.AppendLife(nil, life))
+	b.deleteRange(prefixBounds(prefixFence))
+	if err := errors.Join(b.commit(pebble.Sync), s.Close()); err != nil {
 		return done, err
 	}
 	return done, errors.Join(s.cfg.FS.RemoveAll(d.Folder()), syncDir(s.cfg.FS, s.dir))
@@ -147,20 +143,17 @@ func (d *Draft) Finish() (done Finished, err error) {
 func (d *Draft) Discard() error {
 	err := d.store.Close()
 	if d.created {
-		err = errors.Join(err, empty(d.store.cfg.FS, d.store.dir))
+		err = errors.Join(err, emptyDir(d.store.cfg.FS, d.store.dir))
 	}
 	return err
 }
 
-// survey returns the highest epoch in all rooms that can be read, and the number of rooms.
-func survey(r pebble.Reader) (highest uint64, rooms int, err error) {
+// highestEpoch returns the highest epoch in all rooms that can be read, and the number of rooms.
+func highestEpoch(r pebble.Reader) (highest uint64, rooms int, err error) {
 	for _, prefix := range []byte{prefixMeta, prefixFence} {
-		walk, err := newRoomWalk(r, prefix, persistence.RoomKey{})
-		if err != nil {
-			return 0, 0, err
-		}
-		for ; walk.valid; walk.next() {
-			value, _ := walk.it.ValueAndErr() // walk.close returns the error
+		lower, upper := prefixBounds(prefix)
+		err := scan(r, lower, upper, func(it *pebble.Iterator) error {
+			value, _ := it.ValueAndErr() // scan returns the error
 			if prefix == prefixMeta {
 				rooms++
 				m, _ := persistence.DecodeMeta(value)
@@ -169,8 +162,9 @@ func survey(r pebble.Reader) (highest uint64, rooms int, err error) {
 				f, _ := persistence.DecodeFence(value)
 				highest = max(highest, f.Promised)
 			}
-		}
-		if err := walk.close(); err != nil {
+			return nil
+		})
+		if err != nil {
 			return 0, 0, err
 		}
 	}
@@ -178,21 +172,16 @@ func survey(r pebble.Reader) (highest uint64, rooms int, err error) {
 }
 
 // begin adds the data from the backup to a new draft. After Reopen, it does nothing.
-func (d *draftConfig) begin(db *pebble.DB) error {
+func (d *draftConfig) begin(s *Store) error {
 	if d.from.Format == 0 {
 		return nil
 	}
 	if len(d.tables) > 0 {
-		if err := db.Ingest(context.Background(), d.tables); err != nil {
+		if err := s.db.Ingest(context.Background(), d.tables); err != nil {
 			return err
 		}
 	}
-	batch := db.NewBatch()
-	err := errors.Join(
-		batch.Set([]byte(keyFormat), strconv.AppendInt(nil, int64(d.from.Format), 10), nil),
-		batch.Set([]byte(keyLife), persistence.AppendLife(nil, d.from.Life), nil),
-	)
-	return errors.Join(err, batch.Commit(pebble.Sync))
+	return s.writeNodeState(nodeState{format: d.from.Format, life: d.from.Life})
 }
 
 // checkFinished returns ErrUnfinished if dir has a draft that is not finished.
@@ -213,15 +202,8 @@ func contents(fsys vfs.FS, dir string) ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" }), err
 }
 
-func notEmpty(names []string) error {
-	if len(names) == 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: it has %s", ErrNotEmpty, names[0])
-}
-
-// empty removes everything that a failed restore has left in dir.
-func empty(fsys vfs.FS, dir string) error {
+// emptyDir removes everything that a failed restore has left in dir.
+func emptyDir(fsys vfs.FS, dir string) error {
 	names, err := contents(fsys, dir)
 	for _, name := range names {
 		err = errors.Join(err, fsys.RemoveAll(fsys.PathJoin(dir, name)))
@@ -244,7 +226,7 @@ type tables struct {
 
 // unpack writes the backup to tables in dir, and returns their paths.
 func unpack(ctx context.Context, cfg Config, dir string, from *backup.Reader) ([]string, error) {
-	opts := cfg.options(nil, pebbleLogger{log: cfg.Logger, fatal: cfg.Fatal}, newDisk(cfg.Logger, newStoreMetrics(nil)))
+	opts := cfg.options(nil, cfg.Fatal, newDisk(cfg.Logger, newStoreMetrics(nil)))
 	opts.EnsureDefaults()
 	t := &tables{
 		fsys: cfg.FS, dir: dir,

@@ -52,7 +52,7 @@ func TestDamagedFence(t *testing.T) {
 					}
 					st, err := s.Load(testRoom(1))
 					if err != nil || w.Forget != (st.Fence == persistence.Fence{}) || st.Last.Seq != 0 || st.Damaged {
-						t.Errorf("after a copy, or an end: %+v, %v", st, err)
+						t.Errorf("after a snapshot or a removal: %+v, %v", st, err)
 					}
 				}
 			})

@@ -166,7 +166,7 @@ func openDamaged(t *testing.T, fs *vfs.MemFS, before persistence.Life) outcome {
 			t.Errorf("room %d ends at %v under a promise of %d", i, st.Last, st.Fence.Promised)
 		}
 		if alarmErr == nil && alarms[testRoom(i)] != st.Alarm.At {
-			t.Errorf("room %d has the alarm %+v and is called at %d", i, st.Alarm, alarms[testRoom(i)])
+			t.Errorf("room %d has the alarm %+v but Alarms shows %d", i, st.Alarm, alarms[testRoom(i)])
 		}
 		checkStored(t, i, st)
 		if st.Damaged {
@@ -201,7 +201,7 @@ func checkLostIDs(t *testing.T, life persistence.Life, st *persistence.State) {
 	lineage := st.Lineage.Begin(life.Epoch, st.Last.Seq+1)
 	for seq := st.Last.Seq + 1; seq <= damageSeq; seq++ {
 		if lineage.Admits(persistence.Position{Epoch: testEpoch, Seq: seq}) {
-			t.Fatalf("%d-%d was lost and is taken for a known id", testEpoch, seq)
+			t.Fatalf("%d-%d was lost, but counts as a known id", testEpoch, seq)
 		}
 	}
 }
@@ -228,7 +228,7 @@ func TestTornLog(t *testing.T) {
 		writeFile(t, fs, name, b[:max(0, len(b)-cut)])
 		o := openDamaged(t, fs, life)
 		if !o.refused && !o.newLife {
-			t.Errorf("a log cut by %d bytes goes unnoticed: %+v", cut, o)
+			t.Errorf("a log cut by %d bytes is not detected: %+v", cut, o)
 		}
 		if o.lostAt > 0 {
 			lost++
@@ -330,10 +330,10 @@ func testDamage(t *testing.T, clean bool, damage func(*testing.T, vfs.FS, string
 			what := damage(t, fs, name, rng)
 			o := openDamaged(t, fs, life)
 			if !o.noticed() {
-				t.Errorf("%s: goes unnoticed: %+v", what, o)
+				t.Errorf("%s: is not detected: %+v", what, o)
 			}
 			if !clean && !o.refused && !o.newLife {
-				t.Errorf("%s: the crash went unnoticed: %+v", what, o)
+				t.Errorf("%s: the crash was not detected: %+v", what, o)
 			}
 			switch {
 			case o.refused:
@@ -347,5 +347,5 @@ func testDamage(t *testing.T, clean bool, damage func(*testing.T, vfs.FS, string
 			}
 		}
 	}
-	t.Logf("refused by Open %d, complete %d, told by Load %d, told by a new life %d", refused, complete, damaged, newLife)
+	t.Logf("refused by Open %d, complete %d, reported by Load %d, reported by a new life %d", refused, complete, damaged, newLife)
 }

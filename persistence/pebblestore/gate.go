@@ -15,20 +15,16 @@ import (
 // waiting reader gets a snapshot. So readers make progress even if commits follow each other
 // without a pause. Readers of other rooms don't wait.
 type gate struct {
+	calls sync.WaitGroup // running calls; only grows under mu, while closed is false
+
 	mu      sync.Mutex
-	idle    sync.Cond // signals that users is 0
-	users   int       // number of running calls
 	closed  bool
 	busy    bool // a commit is running
 	plan    plan // of that commit; it has the rooms to which the commit writes
 	waiters []chan<- *pebble.Snapshot
 }
 
-func newGate() *gate {
-	g := &gate{plan: newPlan()}
-	g.idle.L = &g.mu
-	return g
-}
+func newGate() *gate { return &gate{plan: plan{}} }
 
 // enter begins a call; leave ends it.
 func (g *gate) enter() error {
@@ -37,62 +33,57 @@ func (g *gate) enter() error {
 	if g.closed {
 		return persistence.ErrClosed
 	}
-	g.users++
+	g.calls.Add(1)
 	return nil
 }
 
-func (g *gate) leave() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.leaveLocked()
-}
-
-func (g *gate) leaveLocked() {
-	g.users--
-	if g.users == 0 {
-		g.idle.Broadcast()
-	}
-}
+func (g *gate) leave() { g.calls.Done() }
 
 // close refuses further calls, and waits until all running calls have ended.
 func (g *gate) close() error {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.closed {
+	was := g.closed
+	g.closed = true
+	g.mu.Unlock()
+	if was {
 		return persistence.ErrClosed
 	}
-	g.closed = true
-	for g.users > 0 {
-		g.idle.Wait()
-	}
+	g.calls.Wait()
 	return nil
 }
 
 // begin begins a commit and returns the plan of its writes. The caller may read the plan until it
 // calls end.
-func (g *gate) begin(writes []persistence.Write) (*plan, error) {
+func (g *gate) begin(writes []persistence.Write) (plan, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closed {
 		return nil, persistence.ErrClosed
 	}
-	g.users++
+	g.calls.Add(1)
 	g.busy = true
-	g.plan.make(writes)
-	return &g.plan, nil
+	g.plan.fill(writes)
+	return g.plan, nil
 }
+
+// maxKeptRooms is the maximum size of a plan that is reused for the next commit. A larger map would
+// stay large, and clearing it would take long even after small commits.
+const maxKeptRooms = 4096
 
 // end ends a commit and gives each waiting reader a snapshot, which it gets from take.
 func (g *gate) end(take func() *pebble.Snapshot) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.busy = false
-	g.plan.clear()
+	if len(g.plan) > maxKeptRooms {
+		g.plan = plan{}
+	}
+	clear(g.plan)
 	for _, w := range g.waiters {
 		w <- take()
 	}
 	g.waiters = nil
-	g.leaveLocked()
+	g.leave()
 }
 
 // snapshot returns a snapshot from take that contains only durable writes to the room. If room is
@@ -100,22 +91,22 @@ func (g *gate) end(take func() *pebble.Snapshot) {
 // The caller must have called enter.
 func (g *gate) snapshot(room *persistence.RoomKey, take func() *pebble.Snapshot) *pebble.Snapshot {
 	g.mu.Lock()
-	if !g.concernsLocked(room) {
+	if !g.writesToLocked(room) {
 		defer g.mu.Unlock()
 		return take()
 	}
-	handed := make(chan *pebble.Snapshot, 1)
-	g.waiters = append(g.waiters, handed)
+	result := make(chan *pebble.Snapshot, 1)
+	g.waiters = append(g.waiters, result)
 	g.mu.Unlock()
-	return <-handed
+	return <-result
 }
 
-// concernsLocked reports whether a commit is running that writes to the room, or to any room if
+// writesToLocked reports whether a commit is running that writes to the room, or to any room if
 // room is nil.
-func (g *gate) concernsLocked(room *persistence.RoomKey) bool {
+func (g *gate) writesToLocked(room *persistence.RoomKey) bool {
 	if room == nil {
 		return g.busy
 	}
-	_, ok := g.plan.rooms[*room]
+	_, ok := g.plan[*room]
 	return ok
 }

@@ -20,7 +20,7 @@ type Inspection struct {
 	lock *pebble.Lock
 	db   *pebble.DB
 	node nodeState
-	end  ending
+	end  closeState
 }
 
 // OpenReadOnly opens the store in dir for reading. The errors are those of Open, and fs.ErrNotExist
@@ -56,14 +56,14 @@ func (in *Inspection) open(dir string, cfg Config) (err error) {
 	if err := checkFinished(cfg.FS, dir); err != nil {
 		return err
 	}
-	if in.end, err = lastEnd(cfg.FS, dir); err != nil {
+	if in.end, err = lastClose(cfg.FS, dir); err != nil {
 		return err
 	}
 	fatal := func(err error) {
 		cfg.Logger.Error("the disk failed", "err", err)
 		cfg.Fatal(err)
 	}
-	opts := cfg.options(in.lock, pebbleLogger{log: cfg.Logger, fatal: fatal}, newDisk(cfg.Logger, newStoreMetrics(nil)))
+	opts := cfg.options(in.lock, fatal, newDisk(cfg.Logger, newStoreMetrics(nil)))
 	opts.ReadOnly = true
 	if in.db, err = pebble.Open(dir, opts); err != nil {
 		return asCorrupt(err)
@@ -79,7 +79,7 @@ func (in *Inspection) Life() persistence.Life { return in.node.life }
 func (in *Inspection) Format() int { return in.node.format }
 
 // Clean reports whether the store was closed cleanly. If so, it keeps its life at the next Open.
-func (in *Inspection) Clean() bool { return in.end == endClean }
+func (in *Inspection) Clean() bool { return in.end == closedClean }
 
 // Load does the same as Load of a persistence.Store, but returns all messages that are stored.
 func (in *Inspection) Load(key persistence.RoomKey) (*persistence.State, error) {
@@ -89,9 +89,6 @@ func (in *Inspection) Load(key persistence.RoomKey) (*persistence.State, error) 
 	room, err := readRoom(in.db, key)
 	if err != nil {
 		return nil, fmt.Errorf("load room %q: %w", key, err)
-	}
-	if room == nil {
-		return &persistence.State{}, nil
 	}
 	return room.state(int(room.meta.Slots)), nil
 }
@@ -164,24 +161,17 @@ func writeBackup(ctx context.Context, r pebble.Reader, w io.Writer, h backup.Hea
 // backUpFrom writes at most iteratorKeys keys to b, beginning with from. It returns the next key,
 // or nil after the last one.
 func backUpFrom(ctx context.Context, r pebble.Reader, b *backup.Writer, from []byte) (next []byte, err error) {
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: endOfRooms})
-	if err != nil {
-		return nil, asCorrupt(err)
-	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	valid := it.First()
-	for n := 0; valid && n < iteratorKeys; n++ {
+	n := 0
+	err = scan(r, from, endOfRooms, func(it *pebble.Iterator) error {
+		if n++; n > iteratorKeys {
+			next = slices.Clone(it.Key())
+			return errStop
+		}
 		value, err := it.ValueAndErr()
 		if err != nil {
-			return nil, fmt.Errorf("key %q: %w", it.Key(), asCorrupt(err))
+			return fmt.Errorf("key %q: %w", it.Key(), asCorrupt(err))
 		}
-		if err := errors.Join(ctx.Err(), b.Put(it.Key(), value)); err != nil {
-			return nil, err
-		}
-		valid = it.Next()
-	}
-	if !valid {
-		return nil, asCorrupt(it.Error())
-	}
-	return slices.Clone(it.Key()), nil
+		return errors.Join(ctx.Err(), b.Put(it.Key(), value))
+	})
+	return next, err
 }

@@ -100,6 +100,6 @@ func TestInspectNothing(t *testing.T) {
 		}
 	}
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) != 0 {
-		t.Errorf("looking left %v behind, %v", entries, err)
+		t.Errorf("the inspection created %v, %v", entries, err)
 	}
 }

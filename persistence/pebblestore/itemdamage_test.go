@@ -101,7 +101,7 @@ func healItems(t *testing.T, s *pebblestore.Store) {
 			t.Fatal(err)
 		}
 		if st.Damaged || w.Copy != nil && !maps.Equal(itemsOf(st.Storage), itemsOf(c.Storage)) || w.Forget && st.Storage != nil {
-			t.Errorf("after a copy, or an end: %+v, %q", st, itemsOf(st.Storage))
+			t.Errorf("after a snapshot or a removal: %+v, %q", st, itemsOf(st.Storage))
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestCopyOverADamagedMeta(t *testing.T) {
 	got := make(map[persistence.RoomKey]int64)
 	err = s.Alarms(math.MaxInt64, func(room persistence.RoomKey, at int64) bool {
 		if _, twice := got[room]; twice {
-			t.Errorf("%q is called twice", room)
+			t.Errorf("%q has two alarms", room)
 		}
 		got[room] = at
 		return true

@@ -99,13 +99,8 @@ func partBounds(prefix byte, room persistence.RoomKey) (lower, upper []byte) {
 	return lower, upper
 }
 
-// slotOf returns the slot from a key. The slot begins at key[suffix].
-func slotOf(key []byte, suffix int) (uint32, bool) {
-	if len(key) != suffix+slotBytes {
-		return 0, false
-	}
-	return binary.BigEndian.Uint32(key[suffix:]), true
-}
+// prefixBounds returns the bounds of all keys with the prefix.
+func prefixBounds(prefix byte) (lower, upper []byte) { return []byte{prefix}, []byte{prefix + 1} }
 
 // roomOf returns the room from the key of a meta or a fence.
 func roomOf(key []byte) (persistence.RoomKey, bool) {

@@ -54,7 +54,7 @@ func TestLargeWrites(t *testing.T) {
 			c.Head = persistence.Head{Turn: 1, Uneven: true, Items: uint64(c.Storage.Len()), Bytes: uint64(c.Storage.Bytes())}
 			commit(persistence.Write{Copy: c, Fence: &persistence.Fence{Promised: 1}})
 			if st.Damaged || !maps.Equal(itemsOf(st.Storage), itemsOf(c.Storage)) {
-				t.Fatalf("after the copy: %+v, damaged %v", st.Head, st.Damaged)
+				t.Fatalf("after the snapshot: %+v, damaged %v", st.Head, st.Damaged)
 			}
 
 			turn := &persistence.Turn{Change: &persistence.Change{Puts: largeItems(rng, persistence.MaxChangeBytes)}}

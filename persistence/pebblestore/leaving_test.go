@@ -57,7 +57,7 @@ func TestLeaving(t *testing.T) {
 				want[fmt.Sprint("seq", seq)] = "{}"
 			}
 		}
-		for _, when := range []string{"laid out anew", "read again"} {
+		for _, when := range []string{"moved to new slots", "read again"} {
 			st, err := s.Load(key)
 			if err != nil || st.Damaged || len(st.History) != history {
 				t.Fatalf("%d, %s: %+v, %v", history, when, st, err)

@@ -3,6 +3,7 @@ package pebblestore
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,9 +33,6 @@ func (s *Store) Load(key persistence.RoomKey) (*persistence.State, error) {
 		}
 		return nil, fmt.Errorf("load room %q: %w", key, err)
 	}
-	if room == nil {
-		return &persistence.State{}, nil
-	}
 	if room.damaged != nil {
 		s.metrics.damaged.Inc()
 		s.log.Error("room is damaged, and what can't be read is left out", "room", key.String(), "err", room.damaged)
@@ -49,7 +47,7 @@ func (s *Store) load(key persistence.RoomKey) (*storedRoom, error) {
 	}
 	room, err := readRoom(snap, key)
 	err = errors.Join(err, snap.Close())
-	if err != nil || room == nil || !room.needsMove(s.cfg.history(key)) {
+	if err != nil || !room.needsMove(s.cfg.history(key)) {
 		return room, err
 	}
 	return s.moveRecords(key)
@@ -94,7 +92,7 @@ func (s *Store) moveRecords(key persistence.RoomKey) (*storedRoom, error) {
 	}
 	// Read again: a commit may have changed the room.
 	room, err := readRoom(s.db, key)
-	if err != nil || room == nil || !room.needsMove(s.cfg.history(key)) {
+	if err != nil || !room.needsMove(s.cfg.history(key)) {
 		return room, err
 	}
 	slots := uint32(s.cfg.history(key))
@@ -103,50 +101,31 @@ func (s *Store) moveRecords(key persistence.RoomKey) (*storedRoom, error) {
 	room.history = room.history[drop:]
 	room.meta.Slots = slots
 
-	batch := s.db.NewBatch()
-	if err := s.keepDropped(batch, key, room, dropped); err != nil {
-		return nil, err
-	}
+	b := s.newBatch()
+	s.keepDropped(&b, key, room, dropped)
 	for _, slot := range room.slots {
-		if err := batch.Delete(appendSlot(nil, prefixRecord, key, slot), nil); err != nil {
-			return nil, err
-		}
+		b.delete(appendSlot(nil, prefixRecord, key, slot))
 	}
-	for i := range room.history {
-		rec := &room.history[i]
-		slot := uint32(rec.Seq % uint64(slots))
-		if err := batch.Set(appendSlot(nil, prefixRecord, key, slot), persistence.AppendRecord(nil, rec), nil); err != nil {
-			return nil, err
-		}
-	}
-	if err := batch.Set(appendRoom(nil, prefixMeta, key), persistence.AppendMeta(nil, &room.meta), nil); err != nil {
-		return nil, err
-	}
-	if err := s.apply(batch, pebble.NoSync); err != nil {
-		return nil, err
-	}
-	return room, nil
+	b.putRecords(key, room.history, room.meta.Last.Seq)
+	b.putMeta(key, &room.meta.Head)
+	return room, b.commit(pebble.NoSync)
 }
 
 // keepDropped passes messages that the room drops to Config.Leaving, and stores the items that it
 // returns.
-func (s *Store) keepDropped(batch *pebble.Batch, key persistence.RoomKey, room *storedRoom, dropped []persistence.Record) error {
+func (s *Store) keepDropped(b *batch, key persistence.RoomKey, room *storedRoom, dropped []persistence.Record) {
 	if len(dropped) == 0 || s.cfg.Leaving == nil {
-		return nil
+		return
 	}
 	kept := persistence.Change{Puts: s.cfg.Leaving(dropped, room.storage)}
 	if len(kept.Puts) == 0 {
-		return nil
+		return
 	}
-	f := filler{scratch: new(scratch), db: s.db, batch: batch}
-	if err := f.change(key, &kept); err != nil {
-		return err
-	}
+	b.changeItems(key, &kept)
 	room.storage = room.storage.Clone()
 	room.storage.Apply(&kept)
 	room.meta.Uneven = true // as in every room that has stored something
 	room.meta.Items, room.meta.Bytes = uint64(room.storage.Len()), uint64(room.storage.Bytes())
-	return nil
 }
 
 // storedRoom is a room as it was read from disk.
@@ -164,7 +143,7 @@ type storedRoom struct {
 	damaged   error // the first damage that was found, or nil
 }
 
-// readRoom reads a room. It returns nil if the room is unknown. It checks each value by itself and
+// readRoom reads a room, which is empty if it is unknown. It checks each value by itself and
 // against the meta, and does not rely on the slot. A slot may still have a message from a time when
 // the history had another size, or from an earlier owner. Such a message is not returned.
 func readRoom(r pebble.Reader, key persistence.RoomKey) (*storedRoom, error) {
@@ -173,7 +152,7 @@ func readRoom(r pebble.Reader, key persistence.RoomKey) (*storedRoom, error) {
 		return nil, err
 	}
 	meta, err := get(r, appendRoom(nil, prefixMeta, key))
-	if err != nil || fence == nil && meta == nil {
+	if err != nil {
 		return nil, err
 	}
 	room := &storedRoom{}
@@ -219,13 +198,13 @@ func (room *storedRoom) readRecords(r pebble.Reader, key persistence.RoomKey) er
 	if err != nil {
 		return fmt.Errorf("records: %w", err)
 	}
-	room.note(damaged)
+	room.damaged = cmp.Or(room.damaged, damaged)
 	room.history = longestRun(found, room.meta.Last)
 	if len(room.history) < len(room.slots) {
 		room.misplaced = true
 	}
 	if len(room.history) == 0 && room.meta.Last.Seq != 0 {
-		room.note(fmt.Errorf("record %v is missing: %w", room.meta.Last, persistence.ErrCorrupt))
+		room.damaged = cmp.Or(room.damaged, fmt.Errorf("record %v is missing: %w", room.meta.Last, persistence.ErrCorrupt))
 	}
 	return nil
 }
@@ -266,15 +245,8 @@ func (room *storedRoom) readKeys(r pebble.Reader, key persistence.RoomKey) error
 	if err != nil {
 		return fmt.Errorf("keys: %w", err)
 	}
-	room.note(damaged)
+	room.damaged = cmp.Or(room.damaged, damaged)
 	return nil
-}
-
-// note records the damage, if it is the first one.
-func (room *storedRoom) note(damaged error) {
-	if room.damaged == nil {
-		room.damaged = damaged
-	}
 }
 
 // each calls visit for each value of the room with the prefix. key[suffix:] is the slot, or the key
@@ -283,41 +255,30 @@ func (room *storedRoom) note(damaged error) {
 // other error ends it.
 func each(r pebble.Reader, prefix byte, room persistence.RoomKey, visit func(key []byte, suffix int, value []byte) error) (damaged, err error) {
 	lower, upper := partBounds(prefix, room)
-	note := func(err error) error {
+	skipDamage := func(err error) error {
 		if !errors.Is(err, persistence.ErrCorrupt) {
 			return err
 		}
-		if damaged == nil {
-			damaged = err
-		}
+		damaged = cmp.Or(damaged, err)
 		return nil
 	}
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
-		err = note(asCorrupt(err))
-		return damaged, err
-	}
-	defer func() { err = errors.Join(err, note(asCorrupt(it.Close()))) }()
-	for valid := it.First(); valid; valid = it.Next() {
+	err = skipDamage(scan(r, lower, upper, func(it *pebble.Iterator) error {
 		value, err := it.ValueAndErr()
 		if err == nil {
 			err = visit(it.Key(), len(lower), value)
 		}
-		if err := note(asCorrupt(err)); err != nil {
-			return damaged, err
-		}
-	}
-	return damaged, nil
+		return skipDamage(asCorrupt(err))
+	}))
+	return damaged, err
 }
 
 // eachSlot is each for values that are stored in slots.
 func eachSlot(r pebble.Reader, prefix byte, room persistence.RoomKey, visit func(slot uint32, value []byte) error) (damaged, err error) {
 	return each(r, prefix, room, func(key []byte, suffix int, value []byte) error {
-		slot, ok := slotOf(key, suffix)
-		if !ok {
+		if len(key) != suffix+slotBytes {
 			return nil
 		}
-		return visit(slot, value)
+		return visit(binary.BigEndian.Uint32(key[suffix:]), value)
 	})
 }
 
@@ -345,7 +306,7 @@ func (room *storedRoom) readItems(r pebble.Reader, key persistence.RoomKey) erro
 	}
 	if damaged != nil {
 		room.torn = true
-		room.note(damaged)
+		room.damaged = cmp.Or(room.damaged, damaged)
 		return nil
 	}
 	room.storage = storage

@@ -54,10 +54,10 @@ func open(dir string, cfg Config) (*Store, error) {
 	}
 	s.lock = lock
 	if err := s.openLocked(); err != nil {
-		return nil, errors.Join(err, s.abandon())
+		return nil, errors.Join(err, s.undoOpen())
 	}
 	if err := s.metrics.set.Register(cfg.Registerer); err != nil {
-		return nil, errors.Join(err, s.abandon())
+		return nil, errors.Join(err, s.undoOpen())
 	}
 	return s, nil
 }
@@ -72,26 +72,25 @@ func (s *Store) openLocked() error {
 	if err := checkPebbleFormat(s.cfg.FS, s.dir); err != nil {
 		return err
 	}
-	end, err := lastEnd(s.cfg.FS, s.dir)
+	end, err := lastClose(s.cfg.FS, s.dir)
 	if err != nil {
 		return err
 	}
-	logger := pebbleLogger{log: s.log, fatal: s.fatal}
-	s.db, err = pebble.Open(s.dir, s.cfg.options(s.lock, logger, s.disk))
+	s.db, err = pebble.Open(s.dir, s.cfg.options(s.lock, s.fatal, s.disk))
 	if err != nil {
 		return asCorrupt(err)
 	}
 	if s.cfg.draft != nil {
-		if err := s.cfg.draft.begin(s.db); err != nil {
+		if err := s.cfg.draft.begin(s); err != nil {
 			return err
 		}
 	}
 	return s.begin(end)
 }
 
-// abandon closes everything that a failed Open has opened. After a fatal error it does nothing,
+// undoOpen closes everything that a failed Open has opened. After a fatal error it does nothing,
 // because Pebble can't be closed then.
-func (s *Store) abandon() error {
+func (s *Store) undoOpen() error {
 	if s.failure() != nil {
 		return nil
 	}
@@ -102,15 +101,6 @@ func (s *Store) abandon() error {
 	return errors.Join(err, s.lock.Close())
 }
 
-// asCorrupt adds persistence.ErrCorrupt to an error that Pebble returns for damaged data. It does
-// not change other errors.
-func asCorrupt(err error) error {
-	if err == nil || !pebble.IsCorruptionError(err) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, err)
-}
-
 // formatVersion is the version of the keys and values. A store with a higher version is refused. A
 // store with a lower version can be read, and is upgraded when it is opened for writing:
 //
@@ -119,8 +109,8 @@ func asCorrupt(err error) error {
 //	3  is described in keys.go.
 const formatVersion = 3
 
-// firstIDs is the first format in which rooms can be found by their object ids.
-const firstIDs = 3
+// firstFormatWithIDs is the first format in which rooms can be found by their object ids.
+const firstFormatWithIDs = 3
 
 // nodeState is what the store has saved about itself.
 type nodeState struct {
@@ -134,15 +124,17 @@ func readNodeState(r pebble.Reader) (nodeState, error) {
 	if err != nil {
 		return st, err
 	}
-	if format == nil {
-		return st, checkEmpty(r)
+	if format == nil { // then the store must have no keys at all
+		return st, scan(r, nil, nil, func(*pebble.Iterator) error {
+			return fmt.Errorf("no format number: %w", persistence.ErrCorrupt)
+		})
 	}
 	st.format, err = strconv.Atoi(string(format))
 	if err != nil || st.format < 1 {
 		return st, fmt.Errorf("format number %q: %w", format, persistence.ErrCorrupt)
 	}
 	if st.format > formatVersion {
-		return st, fmt.Errorf("format %d, known is %d: %w", st.format, formatVersion, persistence.ErrFormat)
+		return st, fmt.Errorf("format %d, but this program reads only up to %d: %w", st.format, formatVersion, persistence.ErrFormat)
 	}
 	life, err := get(r, []byte(keyLife))
 	if err != nil {
@@ -152,18 +144,12 @@ func readNodeState(r pebble.Reader) (nodeState, error) {
 	return st, err
 }
 
-// checkEmpty returns ErrCorrupt if the store has any keys. It is called for a store without a
-// format number.
-func checkEmpty(r pebble.Reader) (err error) {
-	it, err := r.NewIter(nil)
-	if err != nil {
-		return asCorrupt(err)
-	}
-	defer func() { err = errors.Join(err, asCorrupt(it.Close())) }()
-	if it.First() {
-		return fmt.Errorf("no format number: %w", persistence.ErrCorrupt)
-	}
-	return nil
+// writeNodeState makes the state durable.
+func (s *Store) writeNodeState(st nodeState) error {
+	b := s.newBatch()
+	b.set([]byte(keyFormat), []byte(strconv.Itoa(st.format)))
+	b.set([]byte(keyLife), persistence.AppendLife(nil, st.life))
+	return b.commit(pebble.Sync)
 }
 
 // begin prepares the opened store for use. When it returns, the life of the store is durable, and
@@ -172,7 +158,7 @@ func checkEmpty(r pebble.Reader) (err error) {
 // The life is written to a table, because the end of the log can be lost without a trace. Writing a
 // table also begins a new log. A new store needs this, because its first log lacks the marks with
 // which Pebble detects damage in the middle of a log.
-func (s *Store) begin(end ending) error {
+func (s *Store) begin(end closeState) error {
 	st, err := readNodeState(s.db)
 	if err != nil {
 		return err
@@ -180,24 +166,16 @@ func (s *Store) begin(end ending) error {
 	if err := unmarkClean(s.cfg.FS, s.dir); err != nil {
 		return err
 	}
-	if st.format > 0 && st.format < firstIDs {
+	if st.format > 0 && st.format < firstFormatWithIDs {
 		if err := s.upgrade(st.format); err != nil {
 			return err
 		}
 	}
 	s.life = st.life
-	if end != endClean || st.format == 0 {
+	if end != closedClean || st.format == 0 {
 		s.life = st.life.Next(uint64(s.cfg.Now().UnixMilli()))
 	}
-	batch := s.db.NewBatch()
-	err = errors.Join(
-		batch.Set([]byte(keyFormat), strconv.AppendInt(nil, formatVersion, 10), nil),
-		batch.Set([]byte(keyLife), persistence.AppendLife(nil, s.life), nil),
-	)
-	if err != nil {
-		return err
-	}
-	if err := s.apply(batch, pebble.Sync); err != nil {
+	if err := s.writeNodeState(nodeState{format: formatVersion, life: s.life}); err != nil {
 		return err
 	}
 	if err := s.flush(); err != nil {
@@ -205,7 +183,7 @@ func (s *Store) begin(end ending) error {
 	}
 	if s.life.Epoch != st.life.Epoch && st.format != 0 {
 		reason := "the store was not closed cleanly, and its newest writes may be missing"
-		if end == endCopied {
+		if end == closedAndCopied {
 			reason = "the directory is a copy, and may be older than what clients have seen"
 		}
 		s.log.Warn(reason+": new messages get a higher epoch",
@@ -226,27 +204,12 @@ func (s *Store) flush() error {
 	if err != nil {
 		return fmt.Errorf("flush: %w", err)
 	}
-	timer := time.NewTimer(flushTimeout)
-	defer timer.Stop()
 	select {
 	case <-flushed:
 		return s.failure()
-	case <-timer.C:
+	case <-time.After(flushTimeout):
 		return fmt.Errorf("flush: tables were not written within %v", flushTimeout)
 	}
-}
-
-// get returns a copy of the value, or nil if the key does not exist.
-func get(r pebble.Reader, key []byte) ([]byte, error) {
-	value, closer, err := r.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, asCorrupt(err)
-	}
-	value = append(make([]byte, 0, len(value)), value...)
-	return value, closer.Close()
 }
 
 // upgradeBatch is the size of a batch of the upgrade, in bytes.
@@ -259,41 +222,29 @@ const upgradeBatch = 64 << 10
 // The new format number is written after the upgrade. So if the upgrade is interrupted, it is
 // repeated when the store is opened again.
 func (s *Store) upgrade(from int) error {
-	start := time.Now()
-	rooms, err := s.addIDs()
+	start, rooms := time.Now(), 0
+	b := s.newBatch()
+	b.deleteRange(prefixBounds(prefixID))
+	lower, upper := prefixBounds(prefixMeta)
+	err := scan(s.db, lower, upper, func(it *pebble.Iterator) (err error) {
+		room, ok := roomOf(it.Key())
+		if !ok {
+			return fmt.Errorf("room key %q: %w", it.Key(), persistence.ErrCorrupt)
+		}
+		b.putID(room)
+		rooms++
+		if b.changes.Len() >= upgradeBatch {
+			err = b.commit(pebble.NoSync)
+			b = s.newBatch()
+		}
+		return err
+	})
+	if err == nil {
+		err = b.commit(pebble.NoSync)
+	}
 	if err != nil {
 		return fmt.Errorf("upgrade from format %d: %w", from, err)
 	}
 	s.log.Info("store was upgraded", "dir", s.dir, "from", from, "to", formatVersion, "rooms", rooms, "took", time.Since(start))
 	return nil
-}
-
-// addIDs stores the object ids of all rooms, so that rooms can be found by them.
-func (s *Store) addIDs() (rooms int, err error) {
-	f := filler{scratch: &s.scratch, db: s.db, batch: s.db.NewBatch()}
-	if err := f.batch.DeleteRange([]byte{prefixID}, []byte{prefixID + 1}, nil); err != nil {
-		return 0, err
-	}
-	metas, err := newRoomWalk(s.db, prefixMeta, persistence.RoomKey{})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, metas.close()) }()
-	for ; metas.valid; metas.next() {
-		room, ok := roomOf(metas.it.Key())
-		if !ok {
-			return rooms, fmt.Errorf("room key %q: %w", metas.it.Key(), persistence.ErrCorrupt)
-		}
-		if err := f.addID(room); err != nil {
-			return rooms, err
-		}
-		rooms++
-		if f.batch.Len() >= upgradeBatch {
-			if err := s.apply(f.batch, pebble.NoSync); err != nil {
-				return rooms, err
-			}
-			f.batch = s.db.NewBatch()
-		}
-	}
-	return rooms, s.apply(f.batch, pebble.NoSync)
 }

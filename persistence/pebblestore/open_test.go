@@ -273,7 +273,7 @@ func TestCleanMarkIsOfOneState(t *testing.T) {
 	s = d.open(t, 10)
 	defer s.Close()
 	if got := s.Life(); got.Epoch <= life.Epoch {
-		t.Errorf("life is %+v: an old mark was taken for a clean end", got)
+		t.Errorf("life is %+v: an old mark counted as a clean close", got)
 	}
 }
 

@@ -75,28 +75,21 @@ func find(r pebble.Reader, kind, objectID string) (persistence.RoomKey, bool, er
 }
 
 // walkAlarms calls yield for all alarms at until or earlier, the earliest first.
-func walkAlarms(r pebble.Reader, until int64, yield func(persistence.RoomKey, int64) bool) (err error) {
+func walkAlarms(r pebble.Reader, until int64, yield func(persistence.RoomKey, int64) bool) error {
 	if until < 0 {
 		return nil
 	}
-	it, err := r.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{prefixAlarm},
-		UpperBound: binary.BigEndian.AppendUint64([]byte{prefixAlarm}, uint64(until)+1),
-	})
-	if err != nil {
-		return asCorrupt(err)
-	}
-	defer func() { err = errors.Join(err, asCorrupt(it.Close())) }()
-	for valid := it.First(); valid; valid = it.Next() {
+	upper := binary.BigEndian.AppendUint64([]byte{prefixAlarm}, uint64(until)+1)
+	return scan(r, []byte{prefixAlarm}, upper, func(it *pebble.Iterator) error {
 		room, at, ok := alarmOf(it.Key())
 		if !ok {
 			return fmt.Errorf("alarm key %q: %w", it.Key(), persistence.ErrCorrupt)
 		}
 		if !yield(room, at) {
-			return nil
+			return errStop
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // walkRooms calls yield for all rooms, beginning with from. It merges the rooms that have a meta

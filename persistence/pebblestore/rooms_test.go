@@ -68,7 +68,7 @@ func walkUntilRead(t *testing.T, mem vfs.FS, nth int64) (seen int, reached bool,
 	left.Store(nth)
 	err = s.Rooms(persistence.RoomKey{}, func(key persistence.RoomKey, last persistence.Position) bool {
 		if last.Seq != 1 {
-			t.Errorf("%q is said to end at %v", key, last)
+			t.Errorf("%q is listed up to %v", key, last)
 		}
 		seen++
 		return true

@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,7 +32,7 @@ type Store struct {
 	// writing is locked while rooms are written: by Commit, and by Load when it moves messages to
 	// other slots. No goroutine that has locked it waits for the gate.
 	writing sync.Mutex
-	scratch scratch // owned by Commit
+	scratch scratch // guarded by writing
 }
 
 var _ persistence.Store = (*Store)(nil)
@@ -47,52 +48,6 @@ func (s *Store) Trouble() DiskTrouble { return s.disk.trouble() }
 func (s *Store) Space() (free, total uint64, err error) {
 	usage, err := s.cfg.FS.GetDiskUsage(s.dir)
 	return usage.AvailBytes, usage.TotalBytes, err
-}
-
-// Commit implements persistence.Store.
-func (s *Store) Commit(writes []persistence.Write) error {
-	for i := range writes {
-		if err := writes[i].Validate(); err != nil {
-			return fmt.Errorf("commit: %w", err)
-		}
-	}
-	plan, err := s.gate.begin(writes)
-	if err != nil {
-		return err
-	}
-	defer s.gate.end(s.snapshotOrNil)
-	s.writing.Lock()
-	defer s.writing.Unlock()
-
-	batch := s.db.NewBatch()
-	if err := s.fill(batch, writes, plan); err != nil {
-		return fmt.Errorf("commit: %w", err)
-	}
-	if err := s.apply(batch, s.sync); err != nil {
-		return fmt.Errorf("commit: %w", err)
-	}
-	return nil
-}
-
-// apply commits the batch. If Pebble can't write to the disk, it calls Fatalf or panics. In both
-// cases, fatal is called, and apply returns an error.
-func (s *Store) apply(batch *pebble.Batch, opts *pebble.WriteOptions) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			s.fatal(fmt.Errorf("pebble: %v", r))
-			err = s.failure()
-		}
-	}()
-	if err := s.failure(); err != nil {
-		return err
-	}
-	if err := batch.Commit(opts); err != nil {
-		return err
-	}
-	if err := s.failure(); err != nil {
-		return err
-	}
-	return batch.Close()
 }
 
 // fatal is called after an error that leaves the store in an unknown state. It logs the first such
@@ -140,4 +95,47 @@ func (s *Store) close() error {
 		err = markClean(s.cfg.FS, s.dir)
 	}
 	return errors.Join(err, s.lock.Close())
+}
+
+// get returns a copy of the value, or nil if the key does not exist.
+func get(r pebble.Reader, key []byte) ([]byte, error) {
+	value, closer, err := r.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, asCorrupt(err)
+	}
+	value = append(make([]byte, 0, len(value)), value...)
+	return value, closer.Close()
+}
+
+// errStop ends a scan early, without an error.
+var errStop = errors.New("stop the scan")
+
+// scan calls visit for each key from lower up to upper, which is not included, until visit returns
+// an error.
+func scan(r pebble.Reader, lower, upper []byte, visit func(*pebble.Iterator) error) (err error) {
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	if err != nil {
+		return asCorrupt(err)
+	}
+	defer func() { err = cmp.Or(err, asCorrupt(it.Close())) }() // Close returns errors of reads, too
+	for valid := it.First(); valid; valid = it.Next() {
+		if err := visit(it); err == errStop {
+			break
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// asCorrupt adds persistence.ErrCorrupt to an error that Pebble returns for damaged data. It does
+// not change other errors.
+func asCorrupt(err error) error {
+	if err == nil || !pebble.IsCorruptionError(err) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, err)
 }

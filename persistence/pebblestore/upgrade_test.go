@@ -91,9 +91,9 @@ func TestUpgradeSurvivesPowerCuts(t *testing.T) {
 	}
 }
 
-// TestUpgradeBeginsAnew upgrades a store after an earlier upgrade was interrupted, and the older
+// TestUpgradeStartsAgain upgrades a store after an earlier upgrade was interrupted, and the older
 // program has removed a room since.
-func TestUpgradeBeginsAnew(t *testing.T) {
+func TestUpgradeStartsAgain(t *testing.T) {
 	d := oldStore(t, 2, persistence.Life{Epoch: 5})
 	raw(t, d.fs, func(db *pebble.DB) error {
 		var err error
@@ -247,7 +247,7 @@ func checkUpgraded(t *testing.T, s *pebblestore.Store, format int) {
 		}
 	}
 	err := s.Alarms(math.MaxInt64, func(room persistence.RoomKey, at int64) bool {
-		t.Errorf("%q is called at %d", room, at)
+		t.Errorf("%q has an alarm at %d", room, at)
 		return false
 	})
 	if err != nil {
