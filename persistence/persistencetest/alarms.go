@@ -1,24 +1,35 @@
 package persistencetest
 
 import (
+	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-type called struct {
+type roomAlarm struct {
 	room persistence.RoomKey
 	at   int64
 }
 
+// sortedAlarms returns the alarms of rooms of one kind as a store yields them. It leaves out those
+// with the time 0.
+func sortedAlarms(all ...roomAlarm) []roomAlarm {
+	slices.SortFunc(all, func(a, b roomAlarm) int {
+		return cmp.Or(cmp.Compare(a.at, b.at), strings.Compare(a.room.Name, b.room.Name))
+	})
+	return slices.DeleteFunc(all, func(a roomAlarm) bool { return a.at == 0 })
+}
+
 // alarms returns the alarms that Alarms yields for until, at most limit.
-func alarms(t *testing.T, s persistence.Store, until int64, limit int) []called {
+func alarms(t *testing.T, s persistence.Store, until int64, limit int) []roomAlarm {
 	t.Helper()
-	var out []called
+	var out []roomAlarm
 	err := s.Alarms(until, func(key persistence.RoomKey, at int64) bool {
-		out = append(out, called{key, at})
+		out = append(out, roomAlarm{key, at})
 		return len(out) < limit
 	})
 	if err != nil {
@@ -29,10 +40,10 @@ func alarms(t *testing.T, s persistence.Store, until int64, limit int) []called 
 
 // checkAlarms fails unless the store has exactly these alarms, in this order. It also checks that
 // Alarms does not yield an alarm before its time.
-func checkAlarms(t *testing.T, s persistence.Store, want ...called) {
+func checkAlarms(t *testing.T, s persistence.Store, want ...roomAlarm) {
 	t.Helper()
 	for i, w := range want {
-		due := slices.IndexFunc(want, func(o called) bool { return o.at >= w.at })
+		due := slices.IndexFunc(want, func(o roomAlarm) bool { return o.at >= w.at })
 		if got := alarms(t, s, w.at-1, len(want)+1); !slices.Equal(got, want[:due]) {
 			t.Fatalf("due before %d are %v, want %v", w.at, got, want[:due])
 		}
@@ -44,74 +55,64 @@ func checkAlarms(t *testing.T, s persistence.Store, want ...called) {
 		t.Fatalf("alarms are %v, want %v", got, want)
 	}
 	if got := alarms(t, s, -1, 1); len(got) > 0 {
-		t.Fatalf("due before the beginning of time is %v", got)
+		t.Fatalf("alarms before the time 0 are %v, want none", got)
 	}
 }
 
 // testAlarms sets, moves and removes alarms in all possible ways.
-func testAlarms(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	a, b := newAuthor(room("a")), newAuthor(persistence.RoomKey{Kind: "kind", Name: "z"})
-	c := newAuthor(room("c"))
+func testAlarms(t *testing.T, s persistence.Store) {
+	a, b := newModelRoom(room("a")), newModelRoom(persistence.RoomKey{Kind: "kind", Name: "z"})
+	c := newModelRoom(room("c"))
 	checkAlarms(t, s)
 	commit(t, s, a.turn(7, 0, alarmAt(50)))
-	checkAlarms(t, s, called{a.key, 50})
+	checkAlarms(t, s, roomAlarm{a.key, 50})
 	// Rooms with the same time are sorted by kind and name, regardless of the order of the writes.
 	commit(t, s, c.turn(7, 2, alarmAt(50), put(item("a", 1))), b.turn(7, 1, alarmAt(50)))
-	checkAlarms(t, s, called{b.key, 50}, called{a.key, 50}, called{c.key, 50})
-	checkState(t, s, c.key, c.state(10))
+	checkAlarms(t, s, roomAlarm{b.key, 50}, roomAlarm{a.key, 50}, roomAlarm{c.key, 50})
+	checkState(t, s, c.key, c.state(history))
 	// Writes without an alarm don't change the alarm.
 	commit(t, s, c.message(7), c.turn(7, 0, put(item("b", 1))), fenceWrite(a.key, 1))
-	checkAlarms(t, s, called{b.key, 50}, called{a.key, 50}, called{c.key, 50})
+	checkAlarms(t, s, roomAlarm{b.key, 50}, roomAlarm{a.key, 50}, roomAlarm{c.key, 50})
 	// Times are sorted as numbers, not as texts. The largest possible time works, too.
 	commit(t, s, a.turn(7, 0, alarmAt(256)), c.turn(7, 0, alarmAt(math.MaxInt64)))
-	checkAlarms(t, s, called{b.key, 50}, called{a.key, 256}, called{c.key, math.MaxInt64})
+	checkAlarms(t, s, roomAlarm{b.key, 50}, roomAlarm{a.key, 256}, roomAlarm{c.key, math.MaxInt64})
 	// One alarm is moved twice in one batch. Another one is set to the same time again.
 	commit(t, s, b.turn(7, 0, alarmAt(7)), b.turn(7, 1, alarmAt(300)), b.message(7), a.turn(7, 0, alarmAt(256)))
-	checkAlarms(t, s, called{a.key, 256}, called{b.key, 300}, called{c.key, math.MaxInt64})
+	checkAlarms(t, s, roomAlarm{a.key, 256}, roomAlarm{b.key, 300}, roomAlarm{c.key, math.MaxInt64})
 	// Only the number of retries changes, and the time stays the same.
 	commit(t, s, a.turn(7, 0, func(c *persistence.Change) { c.Alarm = &persistence.Alarm{At: 256, Retry: 3} }))
-	checkState(t, s, b.key, b.state(10))
+	checkState(t, s, b.key, b.state(history))
 	if got := load(t, s, a.key).Alarm; got != (persistence.Alarm{At: 256, Retry: 3}) {
 		t.Fatalf("alarm is %+v", got)
 	}
-	checkAlarms(t, s, called{a.key, 256}, called{b.key, 300}, called{c.key, math.MaxInt64})
+	checkAlarms(t, s, roomAlarm{a.key, 256}, roomAlarm{b.key, 300}, roomAlarm{c.key, math.MaxInt64})
 	// Alarms are removed, removed again, and removed and set in one batch.
 	commit(t, s, c.turn(7, 0, alarmAt(0)), a.turn(7, 0, alarmAt(0)), a.turn(7, 0, alarmAt(1)))
-	checkAlarms(t, s, called{a.key, 1}, called{b.key, 300})
+	checkAlarms(t, s, roomAlarm{a.key, 1}, roomAlarm{b.key, 300})
 	commit(t, s, c.turn(7, 0, alarmAt(0)), b.turn(7, 0, alarmAt(2)), b.turn(7, 0, alarmAt(0)))
-	checkAlarms(t, s, called{a.key, 1})
-	checkState(t, s, b.key, b.state(10))
+	checkAlarms(t, s, roomAlarm{a.key, 1})
+	checkState(t, s, b.key, b.state(history))
 }
 
-// testAlarmsOfCopies checks that a Copy or a Forget sets, moves or removes the alarm of a room.
-func testAlarmsOfCopies(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	key, other := room("a"), newAuthor(room("b"))
+// testAlarmsOfSnapshots checks that a Copy or a Forget sets, moves or removes the alarm of a room.
+func testAlarmsOfSnapshots(t *testing.T, s persistence.Store) {
+	key, other := room("a"), newModelRoom(room("b"))
 	commit(t, s, other.turn(7, 0, alarmAt(45)))
-	always := called{other.key, 45}
-	items := orders(key)["other items"]
+	always := roomAlarm{other.key, 45}
+	items := snapshots(key)["other items"]
 	for name, test := range map[string]struct {
 		writes []persistence.Write
 		want   int64 // time of the alarm; 0 for none
 	}{
-		"set":                {[]persistence.Write{copyWrite(key, 1, items)}, 40},
-		"moved":              {[]persistence.Write{copyWrite(key, 1, items), copyWrite(key, 2, orders(key)["items alone"])}, 3},
-		"kept":               {[]persistence.Write{copyWrite(key, 1, items), copyWrite(key, 2, items)}, 40},
-		"removed by another": {[]persistence.Write{copyWrite(key, 1, items), copyWrite(key, 2, orders(key)["a short history"])}, 0},
-		"removed by nothing": {[]persistence.Write{copyWrite(key, 1, items), copyWrite(key, 2, persistence.Snapshot{})}, 0},
-		"ended":              {[]persistence.Write{copyWrite(key, 1, items), forgetWrite(key)}, 0},
-		"ended and set":      {[]persistence.Write{copyWrite(key, 1, items), forgetWrite(key), newAuthor(key).turn(7, 0, alarmAt(60))}, 60},
+		"set":                {[]persistence.Write{snapshotWrite(key, 1, items)}, 40},
+		"moved":              {[]persistence.Write{snapshotWrite(key, 1, items), snapshotWrite(key, 2, snapshots(key)["items alone"])}, 3},
+		"kept":               {[]persistence.Write{snapshotWrite(key, 1, items), snapshotWrite(key, 2, items)}, 40},
+		"removed by another": {[]persistence.Write{snapshotWrite(key, 1, items), snapshotWrite(key, 2, snapshots(key)["a short history"])}, 0},
+		"removed by nothing": {[]persistence.Write{snapshotWrite(key, 1, items), snapshotWrite(key, 2, persistence.Snapshot{})}, 0},
+		"ended":              {[]persistence.Write{snapshotWrite(key, 1, items), forgetWrite(key)}, 0},
+		"ended and set":      {[]persistence.Write{snapshotWrite(key, 1, items), forgetWrite(key), newModelRoom(key).turn(7, 0, alarmAt(60))}, 60},
 	} {
-		want := []called{always}
-		switch {
-		case test.want > always.at:
-			want = append(want, called{key, test.want})
-		case test.want > 0:
-			want = append([]called{{key, test.want}}, always)
-		}
+		want := sortedAlarms(always, roomAlarm{key, test.want})
 		for _, w := range test.writes {
 			commit(t, s, w)
 		}
@@ -127,27 +128,25 @@ func testAlarmsOfCopies(t *testing.T, subject Subject) {
 
 // testAlarmsCallStore loads and writes rooms while Alarms is running. Alarms must not show these
 // writes.
-func testAlarmsCallStore(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	a, b, c := newAuthor(room("a")), newAuthor(room("b")), newAuthor(room("c"))
+func testAlarmsCallStore(t *testing.T, s persistence.Store) {
+	a, b, c := newModelRoom(room("a")), newModelRoom(room("b")), newModelRoom(room("c"))
 	commit(t, s, a.turn(7, 1, alarmAt(1)), b.turn(7, 1, alarmAt(2)))
-	var got []called
+	var got []roomAlarm
 	err := s.Alarms(10, func(key persistence.RoomKey, at int64) bool {
-		got = append(got, called{key, at})
+		got = append(got, roomAlarm{key, at})
 		if key == a.key {
 			commit(t, s, a.turn(7, 0, alarmAt(3)), b.turn(7, 0, alarmAt(0)), c.turn(7, 0, alarmAt(2)))
-			checkState(t, s, b.key, b.state(10))
+			checkState(t, s, b.key, b.state(history))
 		}
 		return true
 	})
 	if err != nil {
 		t.Fatalf("alarms: %v", err)
 	}
-	if want := []called{{a.key, 1}, {b.key, 2}}; !slices.Equal(got, want) {
+	if want := []roomAlarm{{a.key, 1}, {b.key, 2}}; !slices.Equal(got, want) {
 		t.Fatalf("the walk saw %v, want %v", got, want)
 	}
-	checkAlarms(t, s, called{c.key, 2}, called{a.key, 3})
+	checkAlarms(t, s, roomAlarm{c.key, 2}, roomAlarm{a.key, 3})
 }
 
 // checkFound fails unless Find finds the room by its object id, or doesn't find it if want is
@@ -164,9 +163,7 @@ func checkFound(t *testing.T, s persistence.Store, key persistence.RoomKey, want
 }
 
 // testFind searches for rooms by their object ids, while the rooms are created and removed.
-func testFind(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testFind(t *testing.T, s persistence.Store) {
 	nameless := persistence.RoomKey{Kind: "kind", Name: persistence.NewObjectID("kind")}
 	for _, key := range []persistence.RoomKey{room("a"), {Kind: "kind", Name: "a"}, nameless} {
 		for _, test := range []struct {
@@ -176,16 +173,16 @@ func testFind(t *testing.T, subject Subject) {
 		}{
 			{"nothing", forgetWrite(key), false},
 			{"a fence", fenceWrite(key, 1), false},
-			{"an empty copy", copyWrite(key, 2, persistence.Snapshot{}), false},
+			{"an empty snapshot", snapshotWrite(key, 2, persistence.Snapshot{}), false},
 			{"a message", write(key, epoch7, 1), true},
 			{"another", write(key, epoch7, 2), true},
 			{"a fence besides", fenceWrite(key, 3), true},
-			{"a copy", copyWrite(key, 4, orders(key)["more than is kept"]), true},
-			{"a copy without messages", copyWrite(key, 5, orders(key)["an alarm alone"]), true},
-			{"an empty copy instead", copyWrite(key, 6, persistence.Snapshot{}), false},
-			{"a turn without a message", newAuthor(key).turn(7, 0), true},
-			{"the end", forgetWrite(key), false},
-			{"a copy of what ended", copyWrite(key, 7, orders(key)["items alone"]), true},
+			{"a snapshot", snapshotWrite(key, 4, snapshots(key)["more than is kept"]), true},
+			{"a snapshot without messages", snapshotWrite(key, 5, snapshots(key)["an alarm alone"]), true},
+			{"an empty snapshot instead", snapshotWrite(key, 6, persistence.Snapshot{}), false},
+			{"a turn without a message", newModelRoom(key).turn(7, 0), true},
+			{"a removal", forgetWrite(key), false},
+			{"a snapshot after a removal", snapshotWrite(key, 7, snapshots(key)["items alone"]), true},
 		} {
 			t.Log(test.what)
 			commit(t, s, test.write)

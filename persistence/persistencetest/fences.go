@@ -9,9 +9,7 @@ import (
 
 // testFence writes messages and fences, together and alone. A message must not change the fence,
 // and a fence must not change the messages.
-func testFence(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testFence(t *testing.T, s persistence.Store) {
 	key := room("a")
 	var want persistence.State
 	add := func(fence bool, seq uint64) persistence.Write {
@@ -46,17 +44,15 @@ func testFence(t *testing.T, subject Subject) {
 }
 
 // testFenceAlone checks rooms that have only a fence.
-func testFenceAlone(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testFenceAlone(t *testing.T, s persistence.Store) {
 	a, b := room("a"), room("ab")
 	commit(t, s, fenceWrite(a, 1), fenceWrite(b, 2), fenceWrite(a, 3))
 	checkState(t, s, a, persistence.State{Fence: fenceAt(3)})
 	checkState(t, s, b, persistence.State{Fence: fenceAt(2)})
 	checkState(t, s, room("abc"), persistence.State{})
 	// After an empty snapshot, the room has only a fence, too.
-	commit(t, s, copyWrite(b, 4, orders(b)["more than is kept"]))
-	commit(t, s, copyWrite(b, 5, persistence.Snapshot{}))
+	commit(t, s, snapshotWrite(b, 4, snapshots(b)["more than is kept"]))
+	commit(t, s, snapshotWrite(b, 5, persistence.Snapshot{}))
 	checkState(t, s, b, persistence.State{Fence: fenceAt(5)})
 	// The first message does not change the fence.
 	commit(t, s, write(a, epoch7, 1))
@@ -67,51 +63,45 @@ func testFenceAlone(t *testing.T, subject Subject) {
 
 // testMixedBatch commits all kinds of writes to one room in one batch, in every possible order.
 // Between them are writes to another room.
-func testMixedBatch(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
+func testMixedBatch(t *testing.T, s persistence.Store) {
 	key, other := room("a"), room("b")
-	newModel := func() *modelRoom {
-		r := &modelRoom{}
-		for _, w := range writes(key, epoch7, 1, 15) {
-			r.apply(w, history)
-		}
-		return r
-	}
 	kinds := []func(r *modelRoom, n uint64) []persistence.Write{
 		func(_ *modelRoom, n uint64) []persistence.Write { return []persistence.Write{fenceWrite(key, n)} },
 		func(_ *modelRoom, n uint64) []persistence.Write {
-			return []persistence.Write{copyWrite(key, n, orders(key)["lower than before"])}
+			return []persistence.Write{snapshotWrite(key, n, snapshots(key)["lower than before"])}
 		},
 		func(_ *modelRoom, n uint64) []persistence.Write {
-			return []persistence.Write{copyWrite(key, n, orders(key)["into its spans"])}
+			return []persistence.Write{snapshotWrite(key, n, snapshots(key)["into its spans"])}
 		},
 		func(*modelRoom, uint64) []persistence.Write { return []persistence.Write{forgetWrite(key)} },
 		func(r *modelRoom, _ uint64) []persistence.Write {
-			a := r.author(key)
+			a := r.clone()
 			epoch := a.head.Lineage.Current() + 2
 			first, second := a.message(epoch), a.turn(epoch, 2, put(item("a", 1)), alarmAt(9))
-			return []persistence.Write{first, keyed(second, keyAt(1<<16, first.Head.Last)), a.message(epoch)}
+			return []persistence.Write{first, withKey(second, keyAt(1<<16, first.Head.Last)), a.message(epoch)}
 		},
 	}
 	n, seq := uint64(0), uint64(0)
 	permute(len(kinds), func(order []int) {
+		want := newModelRoom(key)
 		commit(t, s, forgetWrite(key))
-		commit(t, s, writes(key, epoch7, 1, 15)...)
-		want := newModel()
+		var before []persistence.Write
+		for range 15 {
+			before = append(before, want.message(7))
+		}
+		commit(t, s, before...)
 		var batch []persistence.Write
 		for _, kind := range order {
 			n++
 			seq++
 			for _, w := range kinds[kind](want, n) {
-				want.apply(w, history)
+				want.apply(w)
 				batch = append(batch, w)
 			}
 			batch = append(batch, write(other, epoch7, seq))
 		}
 		commit(t, s, batch...)
-		checkState(t, s, key, want.state())
+		checkState(t, s, key, want.state(history))
 		checkHistory(t, s, other, records(other, 7, max(history, seq)-history+1, seq))
 	})
 }
@@ -137,9 +127,7 @@ func permute(n int, visit func([]int)) {
 }
 
 // testRoomsWithFences lists rooms that have messages, fences, or both.
-func testRoomsWithFences(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testRoomsWithFences(t *testing.T, s persistence.Store) {
 	for start := range 3 {
 		var want []listed
 		for i, key := range inOrder {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -41,8 +42,8 @@ func evenHead(lineage persistence.Lineage, last persistence.Position) persistenc
 	return persistence.Head{Turn: last.Seq, Last: last, Lineage: lineage}
 }
 
-// keyed returns a copy of the write whose turn has the key entry.
-func keyed(w persistence.Write, e persistence.KeyEntry) persistence.Write {
+// withKey returns a snapshot of the write whose turn has the key entry.
+func withKey(w persistence.Write, e persistence.KeyEntry) persistence.Write {
 	turn := *w.Turn
 	turn.Key = &e
 	w.Turn = &turn
@@ -148,42 +149,58 @@ func checkKeys(t *testing.T, s persistence.Store, key persistence.RoomKey, want 
 	}
 }
 
-// author produces the turns of one room, and knows the state that the room must have after them.
-type author struct {
+// modelRoom is a room that behaves as the contract of persistence.Store requires. It also produces
+// the next turns of the room.
+type modelRoom struct {
 	key     persistence.RoomKey
 	head    persistence.Head
 	history []persistence.Record // that of the last Copy, and all messages after it
 	keys    map[uint32]persistence.KeyEntry
-	storage *persistence.Storage // never changed; each turn makes a new one
+	stored  map[string][]byte
 	fence   persistence.Fence
 }
 
-func newAuthor(key persistence.RoomKey) *author {
-	return &author{key: key, keys: make(map[uint32]persistence.KeyEntry)}
+func newModelRoom(key persistence.RoomKey) *modelRoom {
+	return &modelRoom{key: key, keys: map[uint32]persistence.KeyEntry{}, stored: map[string][]byte{}}
 }
 
-// take continues from the state of the room after a Copy or a Forget.
-func (a *author) take(w persistence.Write) {
-	*a = *newAuthor(a.key)
-	if w.Fence != nil {
-		a.fence = *w.Fence
-	}
-	if c := w.Copy; c != nil {
-		a.head, a.history, a.storage = c.Head, slices.Clone(c.History), c.Storage
-		for _, e := range c.Keys {
+func (a *modelRoom) clone() *modelRoom {
+	c := *a
+	c.history, c.keys, c.stored = slices.Clone(a.history), maps.Clone(a.keys), maps.Clone(a.stored)
+	return &c
+}
+
+// apply applies a write to the room.
+func (a *modelRoom) apply(w persistence.Write) {
+	switch {
+	case w.Turn != nil:
+		a.add(*w.Turn)
+	case w.Forget:
+		*a = *newModelRoom(a.key)
+	case w.Copy != nil:
+		*a = *newModelRoom(a.key)
+		a.head, a.history = w.Copy.Head, slices.Clone(w.Copy.History)
+		for _, e := range w.Copy.Keys {
 			a.keys[e.Slot] = e
 		}
+		w.Copy.Storage.Ascend("", func(it persistence.Item) bool {
+			a.stored[it.Key] = it.Value
+			return true
+		})
+	}
+	if w.Fence != nil {
+		a.fence = *w.Fence
 	}
 }
 
 // message returns a turn that consists of the next message, with the given epoch.
-func (a *author) message(epoch uint64) persistence.Write {
+func (a *modelRoom) message(epoch uint64) persistence.Write {
 	return a.add(persistence.Turn{Records: records(a.key, epoch, a.head.Last.Seq+1, a.head.Last.Seq+1)})
 }
 
 // turn returns the next turn. It has the given number of messages, all with the given epoch, and a
 // change that consists of the edits.
-func (a *author) turn(epoch uint64, messages int, edits ...edit) persistence.Write {
+func (a *modelRoom) turn(epoch uint64, messages int, edits ...edit) persistence.Write {
 	t := persistence.Turn{Change: &persistence.Change{}}
 	for _, edit := range edits {
 		edit(t.Change)
@@ -192,12 +209,20 @@ func (a *author) turn(epoch uint64, messages int, edits ...edit) persistence.Wri
 	return a.add(t)
 }
 
-func (a *author) add(t persistence.Turn) persistence.Write {
-	if t.Change != nil {
-		a.storage = a.storage.Clone()
-		a.storage.Apply(t.Change)
+// add applies the next turn to the room, and returns its write.
+func (a *modelRoom) add(t persistence.Turn) persistence.Write {
+	if c := t.Change; c != nil {
+		if c.Clear {
+			clear(a.stored)
+		}
+		for _, it := range c.Puts {
+			a.stored[it.Key] = it.Value
+		}
+		for _, key := range c.Deletes {
+			delete(a.stored, key)
+		}
 	}
-	a.head = a.head.After(&t, a.storage)
+	a.head = a.head.After(&t, a.storage())
 	a.history = append(a.history, t.Records...)
 	if t.Key != nil {
 		a.keys[t.Key.Slot] = *t.Key
@@ -206,14 +231,19 @@ func (a *author) add(t persistence.Turn) persistence.Write {
 }
 
 // state returns the state that a store must have of the room if it keeps history messages.
-func (a *author) state(history int) persistence.State {
-	st := persistence.State{
-		Head: a.head, History: a.history[max(0, len(a.history)-history):], Storage: a.storage, Fence: a.fence,
+func (a *modelRoom) state(history int) persistence.State {
+	return persistence.State{
+		Head: a.head, History: a.history[max(0, len(a.history)-history):],
+		Keys: slices.Collect(maps.Values(a.keys)), Storage: a.storage(), Fence: a.fence,
 	}
-	for _, e := range a.keys {
-		st.Keys = append(st.Keys, e)
+}
+
+func (a *modelRoom) storage() *persistence.Storage {
+	var items []persistence.Item
+	for key, value := range a.stored {
+		items = append(items, persistence.Item{Key: key, Value: value})
 	}
-	return st
+	return persistence.NewStorage(items)
 }
 
 // edit adds something to a change.
@@ -242,9 +272,9 @@ func item(key string, n int) persistence.Item {
 	return persistence.Item{Key: "item" + key, Value: fmt.Appendf(nil, "value %d of %q", n, key)}
 }
 
-// storing returns a snapshot that has the state of c after more turns. These have stored the items
+// withItems returns a snapshot that has the state of c after more turns. These have stored the items
 // and set an alarm at the time at.
-func storing(c persistence.Snapshot, at int64, items ...persistence.Item) persistence.Snapshot {
+func withItems(c persistence.Snapshot, at int64, items ...persistence.Item) persistence.Snapshot {
 	c.Storage = persistence.NewStorage(items)
 	c.Turn += 3
 	c.Uneven = true

@@ -12,7 +12,7 @@ import (
 )
 
 func testClose(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
+	s := subject.Open(t, history)
 	commit(t, s, write(room("a"), epoch7, 1))
 	closeStore(t, s)
 	_, loadErr := s.Load(room("a"))
@@ -34,14 +34,12 @@ func testClose(t *testing.T, subject Subject) {
 // testLoadDuringCommit loads rooms while they are written to. The history must have no gaps. It
 // must have all messages that were committed before the Load, and none that were not yet passed to
 // Commit.
-func testLoadDuringCommit(t *testing.T, subject Subject) {
+func testLoadDuringCommit(t *testing.T, s persistence.Store) {
 	const (
 		rooms   = 3
 		batches = 100
 	)
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	var handedIn, committed atomic.Uint64
+	var submitted, committed atomic.Uint64
 	done := make(chan struct{})
 	var readers sync.WaitGroup
 	for i := range rooms {
@@ -55,7 +53,7 @@ func testLoadDuringCommit(t *testing.T, subject Subject) {
 				}
 				atLeast := committed.Load()
 				st, err := s.Load(key)
-				atMost := handedIn.Load()
+				atMost := submitted.Load()
 				if err != nil {
 					t.Errorf("load: %v", err)
 					return
@@ -77,7 +75,7 @@ func testLoadDuringCommit(t *testing.T, subject Subject) {
 		for i := range rooms {
 			batch = append(batch, writes(room(fmt.Sprint(i)), epoch7, first, last)...)
 		}
-		handedIn.Store(last)
+		submitted.Store(last)
 		commit(t, s, batch...)
 		committed.Store(last)
 	}
@@ -86,27 +84,27 @@ func testLoadDuringCommit(t *testing.T, subject Subject) {
 }
 
 func testReopen(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
+	s := subject.Open(t, history)
 	life := s.Life()
 	lineage := epoch7.Begin(9, 4)
 	e := persistence.KeyEntry{Slot: 3, Hash: [16]byte{1}, Body: [16]byte{2}, Turn: 5, At: persistence.Position{Epoch: 9, Seq: 5}, Time: 4}
-	last := keyed(write(room("a"), lineage, 5), e)
+	last := withKey(write(room("a"), lineage, 5), e)
 	commit(t, s, writes(room("a"), epoch7, 1, 3)...)
 	commit(t, s, write(room("a"), lineage, 4), last)
 	commit(t, s, writes(room("b"), epoch7, 1, 33)...)
-	c := newAuthor(room("c"))
+	c := newModelRoom(room("c"))
 	commit(t, s, c.turn(7, 0, put(item("a", 1), item("b", 1)), alarmAt(5)), c.turn(7, 2, remove("a")))
 	for range 3 {
 		closeStore(t, s)
-		s = subject.Open(t, 10)
+		s = subject.Open(t, history)
 		if got := s.Life(); got.Epoch != life.Epoch || len(got.Past) != 0 {
 			t.Fatalf("life after a clean close is %+v, want %+v", got, life)
 		}
 		checkHistory(t, s, room("a"), append(records(room("a"), 7, 1, 3), records(room("a"), 9, 4, 5)...))
 		checkHistory(t, s, room("b"), records(room("b"), 7, 24, 33))
 		checkKeys(t, s, room("a"), e)
-		checkState(t, s, c.key, c.state(10))
-		checkAlarms(t, s, called{c.key, 5})
+		checkState(t, s, c.key, c.state(history))
+		checkAlarms(t, s, roomAlarm{c.key, 5})
 		checkFound(t, s, c.key, true)
 		if got := load(t, s, room("a")).Lineage; !slices.Equal(got, lineage) {
 			t.Fatalf("lineage is %v, want %v", got, lineage)
@@ -117,7 +115,7 @@ func testReopen(t *testing.T, subject Subject) {
 
 func testHistoryChange(t *testing.T, subject Subject) {
 	key, other := room("a"), room("b")
-	s := subject.Open(t, 10)
+	s := subject.Open(t, history)
 	commit(t, s, writes(key, epoch7, 1, 25)...)
 	commit(t, s, writes(other, epoch7, 1, 7)...)
 	closeStore(t, s)
@@ -138,7 +136,7 @@ func testHistoryChange(t *testing.T, subject Subject) {
 	closeStore(t, s)
 
 	// Messages that a smaller history has dropped do not come back.
-	s = subject.Open(t, 10)
+	s = subject.Open(t, history)
 	checkHistory(t, s, key, records(key, 7, 58, 61))
 	checkHistory(t, s, other, records(other, 7, 4, 7))
 	commit(t, s, writes(key, epoch7, 62, 80)...)
@@ -150,7 +148,7 @@ func testHistoryChange(t *testing.T, subject Subject) {
 // loaded. The history may be shorter than its size, but must be correct.
 func testHistoryChangeUnloaded(t *testing.T, subject Subject) {
 	key := room("a")
-	s := subject.Open(t, 10)
+	s := subject.Open(t, history)
 	commit(t, s, writes(key, epoch7, 1, 25)...)
 	closeStore(t, s)
 	seq := uint64(25)
@@ -172,14 +170,14 @@ func testHistoryChangeUnloaded(t *testing.T, subject Subject) {
 	}
 }
 
-// testReopenCopies opens a store several times, with histories of different sizes. Snapshots,
+// testReopenSnapshots opens a store several times, with histories of different sizes. Snapshots,
 // fences and removed rooms must be as they were when the store was closed.
-func testReopenCopies(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	for name, c := range orders(room("x")) {
-		c = orders(room(name))[name]
+func testReopenSnapshots(t *testing.T, subject Subject) {
+	s := subject.Open(t, history)
+	for name, c := range snapshots(room("x")) {
+		c = snapshots(room(name))[name]
 		commit(t, s, writes(room(name), epoch7, 1, 30)...)
-		commit(t, s, copyWrite(room(name), 1, c))
+		commit(t, s, snapshotWrite(room(name), 1, c))
 	}
 	commit(t, s, fenceWrite(room("fence"), 2))
 	commit(t, s, writes(room("gone"), epoch7, 1, 30)...)
@@ -190,8 +188,8 @@ func testReopenCopies(t *testing.T, subject Subject) {
 		closeStore(t, s)
 		s = subject.Open(t, history)
 		kept = min(kept, history)
-		for name := range orders(room("x")) {
-			checkState(t, s, room(name), stateOf(1, orders(room(name))[name], kept))
+		for name := range snapshots(room("x")) {
+			checkState(t, s, room(name), stateOf(1, snapshots(room(name))[name], kept))
 		}
 		checkState(t, s, room("fence"), persistence.State{Fence: fenceAt(2)})
 		checkState(t, s, room("gone"), persistence.State{})
@@ -200,8 +198,8 @@ func testReopenCopies(t *testing.T, subject Subject) {
 	key := room("more than is kept")
 	closeStore(t, s)
 	s = subject.Open(t, 17)
-	commit(t, s, copyWrite(key, 4, orders(key)["a short history"]))
-	checkState(t, s, key, stateOf(4, orders(key)["a short history"], 17))
+	commit(t, s, snapshotWrite(key, 4, snapshots(key)["a short history"]))
+	checkState(t, s, key, stateOf(4, snapshots(key)["a short history"], 17))
 	commit(t, s, forgetWrite(key))
 	checkState(t, s, key, persistence.State{})
 	closeStore(t, s)

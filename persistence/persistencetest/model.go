@@ -1,13 +1,10 @@
 package persistencetest
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/persistence"
@@ -27,6 +24,7 @@ func testModel(t *testing.T, subject Subject) {
 			seed:    seed,
 			history: 10,
 			rooms:   make(map[persistence.RoomKey]*modelRoom),
+			atLeast: make(map[persistence.RoomKey]int),
 		}
 		t.Logf("seed %d", seed)
 		m.store = subject.Open(t, m.history)
@@ -47,7 +45,8 @@ type model struct {
 	store   persistence.Store
 	history int
 	rooms   map[persistence.RoomKey]*modelRoom
-	fences  uint64 // number of writes so far
+	atLeast map[persistence.RoomKey]int // how many of the newest records the store must still have
+	fences  uint64                      // number of writes so far
 }
 
 func (m *model) step(t *testing.T) {
@@ -71,9 +70,6 @@ func (m *model) reopen(t *testing.T) {
 	t.Helper()
 	m.history = 1 + m.rng.IntN(20)
 	m.store = m.subject.Open(t, m.history)
-	for _, r := range m.rooms {
-		r.trim(m.history)
-	}
 	m.check(t) // loads all rooms; otherwise the next writes may shorten their histories
 }
 
@@ -85,17 +81,21 @@ func (m *model) commit(t *testing.T) {
 		key := room(fmt.Sprintf("%d-%d", m.seed, m.rng.IntN(5)))
 		r, ok := m.rooms[key]
 		if !ok {
-			r = &modelRoom{}
+			r = newModelRoom(key)
 			m.rooms[key] = r
 		}
 		w := m.write(key, r)
-		r.apply(w, m.history)
+		r.apply(w)
+		switch {
+		case w.Turn != nil:
+			m.atLeast[key] = min(m.atLeast[key]+len(w.Turn.Records), m.history)
+		case w.Copy != nil || w.Forget:
+			r.history = r.history[max(0, len(r.history)-m.history):]
+			m.atLeast[key] = len(r.history)
+		}
 		batch = append(batch, w)
 	}
 	commit(t, m.store, batch...)
-	for _, r := range m.rooms {
-		r.trim(m.history)
-	}
 }
 
 // write returns a random write to the room, in most cases a turn.
@@ -105,15 +105,15 @@ func (m *model) write(key persistence.RoomKey, r *modelRoom) persistence.Write {
 	case p < 8:
 		return fenceWrite(key, m.fences)
 	case p < 16:
-		return copyWrite(key, m.fences, m.copy(key, r))
+		return snapshotWrite(key, m.fences, m.copy(key, r))
 	case p < 18:
-		return copyWrite(key, m.fences, persistence.Snapshot{})
+		return snapshotWrite(key, m.fences, persistence.Snapshot{})
 	case p < 22:
 		return forgetWrite(key)
 	}
-	w := m.turn(key, r)
+	w := m.turn(r.clone())
 	if m.rng.IntN(3) == 0 {
-		w = keyed(w, keyAt(m.slot(), w.Head.Last))
+		w = withKey(w, keyAt(m.slot(), w.Head.Last))
 		w.Turn.Key.Turn = w.Head.Turn
 		if m.rng.IntN(2) == 0 {
 			w.Turn.Key.Answer = fmt.Appendf(nil, "answer %d", m.fences)
@@ -126,8 +126,7 @@ func (m *model) write(key persistence.RoomKey, r *modelRoom) persistence.Write {
 }
 
 // turn returns a random next turn of the room. Half of the turns are one message.
-func (m *model) turn(key persistence.RoomKey, r *modelRoom) persistence.Write {
-	a := r.author(key)
+func (m *model) turn(a *modelRoom) persistence.Write {
 	epoch := a.head.Lineage.Current()
 	if n := len(a.head.Lineage); n == 0 || a.head.Lineage[n-1].First > a.head.Last.Seq+1 || m.rng.IntN(20) == 0 {
 		epoch += 1 + m.rng.Uint64N(5)
@@ -168,137 +167,37 @@ func (m *model) copy(key persistence.RoomKey, r *modelRoom) persistence.Snapshot
 		first := lineage[len(lineage)-1].First + m.rng.Uint64N(10)
 		lineage = lineage.Begin(lineage.Current()+1+m.rng.Uint64N(3), first)
 	}
-	c := copyOf(key, lineage, last-min(m.rng.Uint64N(25), last-1), last)
+	c := snapshotOf(key, lineage, last-min(m.rng.Uint64N(25), last-1), last)
 	for slot := range uint32(4) {
 		if m.rng.IntN(2) == 0 {
 			c.Keys = append(c.Keys, keyAt(slot+m.rng.Uint32N(2)<<16, c.Last))
 		}
 	}
 	if m.rng.IntN(2) == 0 {
-		c = storing(c, m.rng.Int64N(5), item("1", int(m.fences)), item("9", int(m.fences)))
+		c = withItems(c, m.rng.Int64N(5), item("1", int(m.fences)), item("9", int(m.fences)))
 	}
 	return c
 }
 
 func (m *model) check(t *testing.T) {
 	t.Helper()
-	var want []called
+	var want []roomAlarm
 	for key, r := range m.rooms {
 		// After a crash, messages that a smaller history has dropped may be there again.
 		n := len(load(t, m.store, key).History)
-		if n < r.atLeast || n > min(m.history, len(r.records)) {
-			t.Fatalf("history of %q holds %d records, want %d to %d", key, n, r.atLeast, min(m.history, len(r.records)))
+		if least, most := min(m.history, m.atLeast[key]), min(m.history, len(r.history)); n < least || n > most {
+			t.Fatalf("history of %q holds %d records, want %d to %d", key, n, least, most)
 		}
-		r.atLeast = n
-		checkState(t, m.store, key, r.state())
+		m.atLeast[key] = n
+		checkState(t, m.store, key, r.state(n))
 		checkFound(t, m.store, key, r.head.Turn > 0)
-		if at := r.head.Alarm.At; at > 0 {
-			want = append(want, called{key, at})
-		}
+		want = append(want, roomAlarm{key, r.head.Alarm.At})
 	}
-	slices.SortFunc(want, func(a, b called) int {
-		return cmp.Or(cmp.Compare(a.at, b.at), strings.Compare(a.room.Name, b.room.Name))
-	})
+	want = sortedAlarms(want...)
 	// Ignore the alarms of rooms that belong to other seeds.
 	got := alarms(t, m.store, math.MaxInt64, math.MaxInt)
-	got = slices.DeleteFunc(got, func(c called) bool { return m.rooms[c.room] == nil })
+	got = slices.DeleteFunc(got, func(c roomAlarm) bool { return m.rooms[c.room] == nil })
 	if !slices.Equal(got, want) {
 		t.Fatalf("alarms are %v, want %v", got, want)
 	}
-}
-
-// modelRoom is a room that behaves as the contract of persistence.Store requires.
-type modelRoom struct {
-	head    persistence.Head
-	records []persistence.Record // those of the last Copy, and all after it
-	atLeast int                  // how many of the newest records the store must still have
-	keys    map[uint32]persistence.KeyEntry
-	stored  map[string][]byte
-	fence   persistence.Fence
-}
-
-// apply applies the write to the room, for a store that keeps history messages.
-func (r *modelRoom) apply(w persistence.Write, history int) {
-	switch {
-	case w.Forget:
-		*r = modelRoom{}
-	case w.Copy != nil:
-		kept := w.Copy.History[max(0, len(w.Copy.History)-history):]
-		*r = modelRoom{head: w.Copy.Head, records: slices.Clone(kept), atLeast: len(kept)}
-		for _, e := range w.Copy.Keys {
-			r.put(e)
-		}
-		r.stored = itemsOf(w.Copy.Storage)
-	case w.Turn != nil:
-		r.head = w.Head
-		r.records = append(r.records, w.Turn.Records...)
-		r.atLeast += len(w.Turn.Records)
-		r.trim(history)
-		if w.Turn.Key != nil {
-			r.put(*w.Turn.Key)
-		}
-		if w.Turn.Change != nil {
-			r.change(w.Turn.Change)
-		}
-	}
-	if w.Fence != nil {
-		r.fence = *w.Fence
-	}
-}
-
-func (r *modelRoom) put(e persistence.KeyEntry) {
-	if r.keys == nil {
-		r.keys = make(map[uint32]persistence.KeyEntry)
-	}
-	r.keys[e.Slot] = e
-}
-
-func (r *modelRoom) change(c *persistence.Change) {
-	if r.stored == nil || c.Clear {
-		r.stored = make(map[string][]byte)
-	}
-	for _, it := range c.Puts {
-		r.stored[it.Key] = it.Value
-	}
-	for _, key := range c.Deletes {
-		delete(r.stored, key)
-	}
-}
-
-func (r *modelRoom) trim(history int) { r.atLeast = min(r.atLeast, history) }
-
-// state returns the state that a store must have of the room. It has the fewest messages that are
-// allowed.
-func (r *modelRoom) state() persistence.State {
-	return persistence.State{
-		Head:    r.head,
-		History: r.records[len(r.records)-r.atLeast:],
-		Keys:    slices.Collect(maps.Values(r.keys)),
-		Storage: r.storage(),
-		Fence:   r.fence,
-	}
-}
-
-func (r *modelRoom) storage() *persistence.Storage {
-	var items []persistence.Item
-	for key, value := range r.stored {
-		items = append(items, persistence.Item{Key: key, Value: value})
-	}
-	return persistence.NewStorage(items)
-}
-
-// author returns an author that continues from the present state of the room.
-func (r *modelRoom) author(key persistence.RoomKey) *author {
-	a := newAuthor(key)
-	a.head, a.storage = r.head, r.storage()
-	return a
-}
-
-func itemsOf(s *persistence.Storage) map[string][]byte {
-	items := make(map[string][]byte)
-	s.Ascend("", func(it persistence.Item) bool {
-		items[it.Key] = it.Value
-		return true
-	})
-	return items
 }

@@ -27,50 +27,50 @@ func Run(t *testing.T, newSubject func(t *testing.T) Subject) {
 		run               func(*testing.T, Subject)
 		persistent, crash bool // what the test needs of the Subject
 	}{
-		{name: "Life", run: testLife},
-		{name: "EmptyRoom", run: testEmptyRoom},
-		{name: "History", run: testHistory},
-		{name: "HistoryOfOneBatch", run: testHistoryOfOneBatch},
-		{name: "LateStart", run: testLateStart},
+		{name: "Life", run: withStore(testLife)},
+		{name: "EmptyRoom", run: withStore(testEmptyRoom)},
+		{name: "History", run: withStore(testHistory)},
+		{name: "HistoryOfOneBatch", run: withStore(testHistoryOfOneBatch)},
+		{name: "LateStart", run: withStore(testLateStart)},
 		{name: "Lineage", run: testLineage},
-		{name: "Keys", run: testKeys},
-		{name: "ManyRooms", run: testManyRooms},
-		{name: "Turns", run: testTurns},
-		{name: "TurnsOfOneBatch", run: testTurnsOfOneBatch},
-		{name: "Storage", run: testStorage},
-		{name: "StorageOfOneBatch", run: testStorageOfOneBatch},
-		{name: "StorageOfManyItems", run: testStorageOfManyItems},
-		{name: "StorageIsTheCallers", run: testStorageIsTheCallers},
-		{name: "Alarms", run: testAlarms},
-		{name: "AlarmsOfCopies", run: testAlarmsOfCopies},
-		{name: "AlarmsCallStore", run: testAlarmsCallStore},
-		{name: "Find", run: testFind},
-		{name: "Fence", run: testFence},
-		{name: "FenceAlone", run: testFenceAlone},
-		{name: "Copy", run: testCopy},
-		{name: "CopyReplacesEverything", run: testCopyReplacesEverything},
-		{name: "CopyContinues", run: testCopyContinues},
-		{name: "Forget", run: testForget},
-		{name: "MixedBatch", run: testMixedBatch},
-		{name: "InvalidWrite", run: testInvalidWrite},
-		{name: "InvalidTurn", run: testInvalidTurn},
-		{name: "InvalidKinds", run: testInvalidKinds},
-		{name: "InvalidRoom", run: testInvalidRoom},
-		{name: "Rooms", run: testRooms},
-		{name: "RoomsWithFences", run: testRoomsWithFences},
-		{name: "RoomsPaged", run: testRoomsPaged},
-		{name: "RoomsCallsStore", run: testRoomsCallsStore},
+		{name: "Keys", run: withStore(testKeys)},
+		{name: "ManyRooms", run: withStore(testManyRooms)},
+		{name: "Turns", run: withStore(testTurns)},
+		{name: "TurnsOfOneBatch", run: withStore(testTurnsOfOneBatch)},
+		{name: "Storage", run: withStore(testStorage)},
+		{name: "StorageOfOneBatch", run: withStore(testStorageOfOneBatch)},
+		{name: "StorageOfManyItems", run: withStore(testStorageOfManyItems)},
+		{name: "StorageIsTheCallers", run: withStore(testStorageIsTheCallers)},
+		{name: "Alarms", run: withStore(testAlarms)},
+		{name: "AlarmsOfSnapshots", run: withStore(testAlarmsOfSnapshots)},
+		{name: "AlarmsCallStore", run: withStore(testAlarmsCallStore)},
+		{name: "Find", run: withStore(testFind)},
+		{name: "Fence", run: withStore(testFence)},
+		{name: "FenceAlone", run: withStore(testFenceAlone)},
+		{name: "Snapshot", run: withStore(testSnapshot)},
+		{name: "SnapshotReplacesEverything", run: withStore(testSnapshotReplacesEverything)},
+		{name: "SnapshotContinues", run: withStore(testSnapshotContinues)},
+		{name: "Forget", run: withStore(testForget)},
+		{name: "MixedBatch", run: withStore(testMixedBatch)},
+		{name: "InvalidWrite", run: withStore(testInvalidWrite)},
+		{name: "InvalidTurn", run: withStore(testInvalidTurn)},
+		{name: "InvalidKinds", run: withStore(testInvalidKinds)},
+		{name: "InvalidRoom", run: withStore(testInvalidRoom)},
+		{name: "Rooms", run: withStore(testRooms)},
+		{name: "RoomsWithFences", run: withStore(testRoomsWithFences)},
+		{name: "RoomsPaged", run: withStore(testRoomsPaged)},
+		{name: "RoomsCallsStore", run: withStore(testRoomsCallsStore)},
 		{name: "Close", run: testClose},
-		{name: "LoadDuringCommit", run: testLoadDuringCommit},
-		{name: "LoadDuringCopy", run: testLoadDuringCopy},
+		{name: "LoadDuringCommit", run: withStore(testLoadDuringCommit)},
+		{name: "LoadDuringSnapshot", run: withStore(testLoadDuringSnapshot)},
 		{name: "Reopen", run: testReopen, persistent: true},
-		{name: "ReopenCopies", run: testReopenCopies, persistent: true},
+		{name: "ReopenSnapshots", run: testReopenSnapshots, persistent: true},
 		{name: "HistoryChange", run: testHistoryChange, persistent: true},
 		{name: "HistoryChangeUnloaded", run: testHistoryChangeUnloaded, persistent: true},
 		{name: "Crash", run: testCrash, crash: true},
 		{name: "CrashTwice", run: testCrashTwice, crash: true},
 		{name: "CrashKeepsFences", run: testCrashKeepsFences, crash: true},
-		{name: "CrashKeepsCopies", run: testCrashKeepsCopies, crash: true},
+		{name: "CrashKeepsSnapshots", run: testCrashKeepsSnapshots, crash: true},
 		{name: "CrashKeepsTurns", run: testCrashKeepsTurns, crash: true},
 		{name: "Model", run: testModel},
 	} {
@@ -84,5 +84,17 @@ func Run(t *testing.T, newSubject func(t *testing.T) Subject) {
 			}
 			test.run(t, s)
 		})
+	}
+}
+
+// history is how many messages of a room the store keeps in most tests.
+const history = 10
+
+// withStore returns a test that opens a store, runs test with it, and closes it.
+func withStore(test func(*testing.T, persistence.Store)) func(*testing.T, Subject) {
+	return func(t *testing.T, subject Subject) {
+		s := subject.Open(t, history)
+		defer closeStore(t, s)
+		test(t, s)
 	}
 }

@@ -12,15 +12,13 @@ import (
 
 // testStorage changes the stored values of a room, turn by turn. Other rooms have names with the
 // same beginning, and must not change.
-func testStorage(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	a := newAuthor(room("a"))
-	var others []*author
+func testStorage(t *testing.T, s persistence.Store) {
+	a := newModelRoom(room("a"))
+	var others []*modelRoom
 	for _, name := range []string{"", "a", "a\x01", "b"} {
-		others = append(others, newAuthor(room("a"+name)), newAuthor(persistence.RoomKey{Kind: "room" + name + "x", Name: "a"}))
+		others = append(others, newModelRoom(room("a"+name)), newModelRoom(persistence.RoomKey{Kind: "room" + name + "x", Name: "a"}))
 	}
-	others = slices.DeleteFunc(others, func(o *author) bool { return o.key == a.key })
+	others = slices.DeleteFunc(others, func(o *modelRoom) bool { return o.key == a.key })
 	for _, o := range others {
 		commit(t, s, o.turn(7, 0, put(item("a", 1), item("b", 2))))
 	}
@@ -44,23 +42,21 @@ func testStorage(t *testing.T, subject Subject) {
 		"clear it too":  {removeAll, remove("d"), put(item("c", 4))},
 	} {
 		commit(t, s, a.turn(7, len(name)%2, edits...))
-		checkState(t, s, a.key, a.state(10))
+		checkState(t, s, a.key, a.state(history))
 		commit(t, s, a.message(7))
-		checkState(t, s, a.key, a.state(10))
+		checkState(t, s, a.key, a.state(history))
 		commit(t, s, a.turn(7, 0, put(slices.Concat(odd[:2], []persistence.Item{item("c", 9), item("d", 9)})...)))
-		checkState(t, s, a.key, a.state(10))
+		checkState(t, s, a.key, a.state(history))
 	}
 	for _, o := range others {
-		checkState(t, s, o.key, o.state(10))
+		checkState(t, s, o.key, o.state(history))
 	}
 }
 
 // testStorageOfOneBatch commits all kinds of changes to one room in one batch, in every possible
 // order. The room has stored values before.
-func testStorageOfOneBatch(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	a := newAuthor(room("a"))
+func testStorageOfOneBatch(t *testing.T, s persistence.Store) {
+	a := newModelRoom(room("a"))
 	changes := [][]edit{
 		{put(item("a", 1), item("b", 1))},
 		{put(item("b", 2), item("c", 2)), remove("a")},
@@ -75,17 +71,15 @@ func testStorageOfOneBatch(t *testing.T, subject Subject) {
 			batch = append(batch, a.turn(7, i%2, changes[i]...))
 		}
 		commit(t, s, batch...)
-		checkState(t, s, a.key, a.state(10))
+		checkState(t, s, a.key, a.state(history))
 	})
 }
 
 // testStorageOfManyItems stores so many items that a store may remove them in another way than a
 // few, and may write them to several files.
-func testStorageOfManyItems(t *testing.T, subject Subject) {
+func testStorageOfManyItems(t *testing.T, s persistence.Store) {
 	const many, size = 5000, 60
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
-	a, b := newAuthor(room("a")), newAuthor(room("b"))
+	a, b := newModelRoom(room("a")), newModelRoom(room("b"))
 	items := func(round int) []persistence.Item {
 		var out []persistence.Item
 		for n := range many {
@@ -102,13 +96,13 @@ func testStorageOfManyItems(t *testing.T, subject Subject) {
 		func(n int) persistence.Write { return a.turn(7, 1, removeAll, put(items(n)...)) },
 		func(n int) persistence.Write { return a.turn(7, 1, put(items(n)...), removeAll) },
 		func(n int) persistence.Write {
-			return copyWrite(a.key, 1, storing(persistence.Snapshot{}, 1, items(n)...))
+			return snapshotWrite(a.key, 1, withItems(persistence.Snapshot{}, 1, items(n)...))
 		},
 		func(n int) persistence.Write {
-			return copyWrite(a.key, 2, storing(persistence.Snapshot{}, 1, items(n)...))
+			return snapshotWrite(a.key, 2, withItems(persistence.Snapshot{}, 1, items(n)...))
 		},
 		func(int) persistence.Write {
-			return copyWrite(a.key, 3, storing(persistence.Snapshot{}, 1, item("a", 1)))
+			return snapshotWrite(a.key, 3, withItems(persistence.Snapshot{}, 1, item("a", 1)))
 		},
 		func(n int) persistence.Write { return a.turn(7, 0, put(items(n)...)) },
 		func(int) persistence.Write { return forgetWrite(a.key) },
@@ -117,40 +111,38 @@ func testStorageOfManyItems(t *testing.T, subject Subject) {
 	} {
 		next := w(round)
 		if next.Turn == nil {
-			a.take(next)
+			a.apply(next)
 		}
 		commit(t, s, next)
-		checkState(t, s, a.key, a.state(10))
+		checkState(t, s, a.key, a.state(history))
 	}
-	checkState(t, s, b.key, b.state(10))
+	checkState(t, s, b.key, b.state(history))
 }
 
 // testStorageIsTheCallers changes storages that were passed to the store or returned by it. This
 // must not change what the store has.
-func testStorageIsTheCallers(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testStorageIsTheCallers(t *testing.T, s persistence.Store) {
 	key := room("a")
-	c := storing(persistence.Snapshot{}, 1, item("a", 1), item("b", 1))
-	commit(t, s, copyWrite(key, 1, c))
+	c := withItems(persistence.Snapshot{}, 1, item("a", 1), item("b", 1))
+	commit(t, s, snapshotWrite(key, 1, c))
 	want := stateOf(1, c, 10)
 	for range 2 {
 		got := load(t, s, key)
 		got.Storage.Apply(&persistence.Change{Clear: true, Puts: []persistence.Item{item("x", 1)}})
 		checkState(t, s, key, want)
 	}
-	a := newAuthor(key)
-	a.take(copyWrite(key, 1, c))
+	a := newModelRoom(key)
+	a.apply(snapshotWrite(key, 1, c))
 	commit(t, s, a.turn(7, 0, put(item("c", 1)), remove("a")))
-	checkState(t, s, key, a.state(10))
+	checkState(t, s, key, a.state(history))
 	if c.Storage.Len() != 2 {
-		t.Errorf("the copy's storage holds %d items", c.Storage.Len())
+		t.Errorf("the snapshot's storage holds %d items", c.Storage.Len())
 	}
 }
 
 // turnsOfAllSizes returns turns with no message, one or several, under rising epochs. Some of them
 // have an idempotency key with an answer.
-func turnsOfAllSizes(a *author) []persistence.Write {
+func turnsOfAllSizes(a *modelRoom) []persistence.Write {
 	var out []persistence.Write
 	epoch := uint64(7)
 	for n, messages := range []int{0, 0, 1, 2, 0, 3, 1, 9, 0, 10, 11, 1, 25, 0, 1} {
@@ -174,37 +166,29 @@ func turnsOfAllSizes(a *author) []persistence.Write {
 }
 
 // testTurns commits turns one by one.
-func testTurns(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
-	check := newAuthor(room("a"))
-	for _, w := range turnsOfAllSizes(newAuthor(check.key)) {
+func testTurns(t *testing.T, s persistence.Store) {
+	check := newModelRoom(room("a"))
+	for _, w := range turnsOfAllSizes(newModelRoom(check.key)) {
 		check.add(*w.Turn)
 		commit(t, s, w)
 		checkState(t, s, check.key, check.state(history))
 		if got := list(t, s, persistence.RoomKey{}, 2); len(got) != 1 || got[0] != (listed{check.key, check.head.Last}) {
-			t.Fatalf("listed are %v, want %q at %v", got, check.key, check.head.Last)
+			t.Fatalf("rooms are %v, want %q at %v", got, check.key, check.head.Last)
 		}
 	}
 }
 
 // testTurnsOfOneBatch commits the same turns in batches, together with turns of another room.
-func testTurnsOfOneBatch(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
+func testTurnsOfOneBatch(t *testing.T, s persistence.Store) {
 	for _, size := range []int{2, 3, 4, 15} {
-		check, other := newAuthor(room("a")), newAuthor(room("b"))
+		check, other := newModelRoom(room("a")), newModelRoom(room("b"))
 		commit(t, s, forgetWrite(check.key), forgetWrite(other.key))
-		turns := turnsOfAllSizes(newAuthor(check.key))
-		for len(turns) > 0 {
+		for turns := range slices.Chunk(turnsOfAllSizes(newModelRoom(check.key)), size) {
 			var batch []persistence.Write
-			for _, w := range turns[:min(size, len(turns))] {
+			for _, w := range turns {
 				check.add(*w.Turn)
 				batch = append(batch, w, other.turn(7, len(w.Turn.Records)%3))
 			}
-			turns = turns[min(size, len(turns)):]
 			commit(t, s, batch...)
 			checkState(t, s, check.key, check.state(history))
 			checkState(t, s, other.key, other.state(history))

@@ -19,13 +19,11 @@ func fenceAt(n uint64) persistence.Fence {
 }
 
 func fenceWrite(key persistence.RoomKey, n uint64) persistence.Write {
-	f := fenceAt(n)
-	return persistence.Write{Room: key, Fence: &f}
+	return persistence.Write{Room: key, Fence: new(fenceAt(n))}
 }
 
-func copyWrite(key persistence.RoomKey, n uint64, c persistence.Snapshot) persistence.Write {
-	f := fenceAt(n)
-	return persistence.Write{Room: key, Fence: &f, Copy: &c}
+func snapshotWrite(key persistence.RoomKey, n uint64, c persistence.Snapshot) persistence.Write {
+	return persistence.Write{Room: key, Fence: new(fenceAt(n)), Copy: &c}
 }
 
 func forgetWrite(key persistence.RoomKey) persistence.Write {
@@ -40,9 +38,9 @@ func keyAt(slot uint32, at persistence.Position) persistence.KeyEntry {
 	}
 }
 
-// copyOf returns a snapshot with the records from first to last. Their epochs are those of the
+// snapshotOf returns a snapshot with the records from first to last. Their epochs are those of the
 // lineage. Each of the slots has a key entry for the last record.
-func copyOf(key persistence.RoomKey, lineage persistence.Lineage, first, last uint64, slots ...uint32) persistence.Snapshot {
+func snapshotOf(key persistence.RoomKey, lineage persistence.Lineage, first, last uint64, slots ...uint32) persistence.Snapshot {
 	var c persistence.Snapshot
 	for seq := first; seq <= last; seq++ {
 		epoch, ok := lineage.EpochOf(seq)
@@ -91,7 +89,7 @@ func equalHeads(a, b persistence.Head) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// stateOf returns the state of a room after copyWrite with n and c, in a store that keeps history
+// stateOf returns the state of a room after snapshotWrite with n and c, in a store that keeps history
 // messages.
 func stateOf(n uint64, c persistence.Snapshot, history int) persistence.State {
 	return persistence.State{
@@ -99,9 +97,9 @@ func stateOf(n uint64, c persistence.Snapshot, history int) persistence.State {
 	}
 }
 
-// orders returns different snapshots of a room. They differ in their last position, the length of
+// snapshots returns different snapshots of a room. They differ in their last position, the length of
 // their history, the age of their lineage, and the stored values.
-func orders(key persistence.RoomKey) map[string]persistence.Snapshot {
+func snapshots(key persistence.RoomKey) map[string]persistence.Snapshot {
 	long := persistence.Lineage{}
 	for i := range uint64(persistence.MaxSpans) {
 		long = append(long, persistence.Span{Epoch: 100 + 10*i, First: 200 + 2*i})
@@ -109,77 +107,68 @@ func orders(key persistence.RoomKey) map[string]persistence.Snapshot {
 	high := ^uint64(0) - 5
 	return map[string]persistence.Snapshot{
 		"nothing":              {},
-		"one message":          copyOf(key, epoch7, 1, 1, 0),
-		"a short history":      copyOf(key, epoch7, 1, 4),
-		"lower than before":    copyOf(key, persistence.Lineage{{Epoch: 5, First: 1}, {Epoch: 6, First: 8}}, 3, 12, 0, 1<<16, 1<<16+4095),
-		"a part of before":     copyOf(key, epoch7, 26, 28),
-		"higher than before":   copyOf(key, persistence.Lineage{{Epoch: 7, First: 1}, {Epoch: 9, First: 31}}, 491, 500, 2),
-		"more than is kept":    copyOf(key, persistence.Lineage{{Epoch: 8, First: 40}}, 41, 90),
-		"older than its spans": copyOf(key, persistence.Lineage{{Epoch: 7, First: 1}}.Begin(9, 18), 9, 17),
-		"before all spans":     copyOf(key, persistence.Lineage{{Epoch: 7, First: 18}}, 9, 17, 3),
-		"into its spans":       copyOf(key, persistence.Lineage{{Epoch: 7, First: 18}}, 13, 22),
-		"many spans":           copyOf(key, long, 221, 230, 1<<32-1),
-		"the last numbers":     copyOf(key, persistence.Lineage{{Epoch: high, First: high - 20}}, high-9, high),
-		"messages and items":   storing(copyOf(key, epoch7, 5, 14, 1), 90, item("a", 1), item("b", 2), item("b\x00", 3)),
-		"other items":          storing(copyOf(key, epoch7, 16, 17), 40, item("", 1)),
-		"items alone":          storing(persistence.Snapshot{}, 3, item("b", 4), item("c", 5)),
-		"an alarm alone":       storing(persistence.Snapshot{}, 1),
+		"one message":          snapshotOf(key, epoch7, 1, 1, 0),
+		"a short history":      snapshotOf(key, epoch7, 1, 4),
+		"lower than before":    snapshotOf(key, persistence.Lineage{{Epoch: 5, First: 1}, {Epoch: 6, First: 8}}, 3, 12, 0, 1<<16, 1<<16+4095),
+		"a part of before":     snapshotOf(key, epoch7, 26, 28),
+		"higher than before":   snapshotOf(key, persistence.Lineage{{Epoch: 7, First: 1}, {Epoch: 9, First: 31}}, 491, 500, 2),
+		"more than is kept":    snapshotOf(key, persistence.Lineage{{Epoch: 8, First: 40}}, 41, 90),
+		"older than its spans": snapshotOf(key, persistence.Lineage{{Epoch: 7, First: 1}}.Begin(9, 18), 9, 17),
+		"before all spans":     snapshotOf(key, persistence.Lineage{{Epoch: 7, First: 18}}, 9, 17, 3),
+		"into its spans":       snapshotOf(key, persistence.Lineage{{Epoch: 7, First: 18}}, 13, 22),
+		"many spans":           snapshotOf(key, long, 221, 230, 1<<32-1),
+		"the last numbers":     snapshotOf(key, persistence.Lineage{{Epoch: high, First: high - 20}}, high-9, high),
+		"messages and items":   withItems(snapshotOf(key, epoch7, 5, 14, 1), 90, item("a", 1), item("b", 2), item("b\x00", 3)),
+		"other items":          withItems(snapshotOf(key, epoch7, 16, 17), 40, item("", 1)),
+		"items alone":          withItems(persistence.Snapshot{}, 3, item("b", 4), item("c", 5)),
+		"an alarm alone":       withItems(persistence.Snapshot{}, 1),
 	}
 }
 
-// testCopy writes each snapshot of orders to a new room, and then replaces it with each of the
+// testSnapshot writes each of the snapshots to a new room, and then replaces it with each of the
 // others.
-func testCopy(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
+func testSnapshot(t *testing.T, s persistence.Store) {
 	n := uint64(0)
-	for from := range orders(room("x")) {
-		for to := range orders(room("x")) {
+	for from := range snapshots(room("x")) {
+		for to := range snapshots(room("x")) {
 			key := room(from + ", then " + to)
-			before, after := orders(key)[from], orders(key)[to]
+			before, after := snapshots(key)[from], snapshots(key)[to]
 			n += 2
-			commit(t, s, copyWrite(key, n, before))
+			commit(t, s, snapshotWrite(key, n, before))
 			checkState(t, s, key, stateOf(n, before, history))
-			commit(t, s, copyWrite(key, n+1, after))
+			commit(t, s, snapshotWrite(key, n+1, after))
 			checkState(t, s, key, stateOf(n+1, after, history))
 		}
 	}
 }
 
-// testCopyReplacesEverything replaces a room that has got many messages with each snapshot of
-// orders.
-func testCopyReplacesEverything(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
+// testSnapshotReplacesEverything replaces a room that has got many messages with each of the
+// snapshots.
+func testSnapshotReplacesEverything(t *testing.T, s persistence.Store) {
 	other := room("anothera") // has nearly the same name as the rooms below
 	commit(t, s, writes(other, epoch7, 1, 30)...)
-	for name := range orders(room("x")) {
+	for name := range snapshots(room("x")) {
 		key := room("another" + name)
-		c := orders(key)[name]
+		c := snapshots(key)[name]
 		for seq := uint64(1); seq <= 30; seq++ {
 			w := write(key, epoch7, seq)
-			commit(t, s, keyed(w, keyAt(uint32(seq)<<12, w.Head.Last)))
+			commit(t, s, withKey(w, keyAt(uint32(seq)<<12, w.Head.Last)))
 		}
-		commit(t, s, copyWrite(key, 1, c))
+		commit(t, s, snapshotWrite(key, 1, c))
 		checkState(t, s, key, stateOf(1, c, history))
 	}
 	checkHistory(t, s, other, records(other, 7, 21, 30))
 }
 
-// testCopyContinues commits turns after each snapshot of orders.
-func testCopyContinues(t *testing.T, subject Subject) {
-	const history = 10
-	s := subject.Open(t, history)
-	defer closeStore(t, s)
-	for name := range orders(room("x")) {
+// testSnapshotContinues commits turns after each of the snapshots.
+func testSnapshotContinues(t *testing.T, s persistence.Store) {
+	for name := range snapshots(room("x")) {
 		key := room(name)
-		c := copyWrite(key, 1, orders(key)[name])
+		c := snapshotWrite(key, 1, snapshots(key)[name])
 		commit(t, s, writes(key, epoch7, 1, 30)...)
 		commit(t, s, c)
-		want := newAuthor(key)
-		want.take(c)
+		want := newModelRoom(key)
+		want.apply(c)
 		epoch := want.head.Lineage.Current() + 1
 		for n := range 4 {
 			if n%2 == 0 {
@@ -192,22 +181,20 @@ func testCopyContinues(t *testing.T, subject Subject) {
 	}
 }
 
-func testForget(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testForget(t *testing.T, s persistence.Store) {
 	key, other := room("a"), room("ab")
 	last := write(key, epoch7, 31)
-	last = keyed(last, keyAt(1<<16, last.Head.Last))
+	last = withKey(last, keyAt(1<<16, last.Head.Last))
 	for name, before := range map[string][]persistence.Write{
-		"nothing":        nil,
-		"a fence":        {fenceWrite(key, 1)},
-		"messages":       append(writes(key, epoch7, 1, 30), last),
-		"a copy":         {copyWrite(key, 2, orders(key)["lower than before"])},
-		"an empty copy":  {copyWrite(key, 2, persistence.Snapshot{})},
-		"items":          {newAuthor(key).turn(7, 0, put(item("a", 1)), alarmAt(5))},
-		"a copied item":  {copyWrite(key, 2, orders(key)["messages and items"])},
-		"all of it":      append(writes(key, epoch7, 1, 30), last, fenceWrite(key, 3)),
-		"it, once again": {forgetWrite(key)},
+		"nothing":           nil,
+		"a fence":           {fenceWrite(key, 1)},
+		"messages":          append(writes(key, epoch7, 1, 30), last),
+		"a snapshot":        {snapshotWrite(key, 2, snapshots(key)["lower than before"])},
+		"an empty snapshot": {snapshotWrite(key, 2, persistence.Snapshot{})},
+		"items":             {newModelRoom(key).turn(7, 0, put(item("a", 1)), alarmAt(5))},
+		"a copied item":     {snapshotWrite(key, 2, snapshots(key)["messages and items"])},
+		"all of it":         append(writes(key, epoch7, 1, 30), last, fenceWrite(key, 3)),
+		"it, once again":    {forgetWrite(key)},
 	} {
 		commit(t, s, append(slices.Clone(before), write(other, epoch7, 1))...)
 		commit(t, s, forgetWrite(key))
@@ -215,7 +202,7 @@ func testForget(t *testing.T, subject Subject) {
 		checkFound(t, s, key, false)
 		checkAlarms(t, s)
 		if got := list(t, s, persistence.RoomKey{}, 10); len(got) != 1 || got[0].key != other {
-			t.Fatalf("%s is forgotten, and listed are %v", name, got)
+			t.Fatalf("%s was removed; rooms are %v, want only the other one", name, got)
 		}
 		// After that, the room has only what is written to it from now on.
 		lineage := persistence.Lineage{{Epoch: 9, First: 1}}
@@ -227,19 +214,17 @@ func testForget(t *testing.T, subject Subject) {
 	}
 }
 
-// testLoadDuringCopy loads a room while two snapshots replace each other. Load must always return
+// testLoadDuringSnapshot loads a room while two snapshots replace each other. Load must always return
 // one of the two, complete.
-func testLoadDuringCopy(t *testing.T, subject Subject) {
-	s := subject.Open(t, 10)
-	defer closeStore(t, s)
+func testLoadDuringSnapshot(t *testing.T, s persistence.Store) {
 	key := room("a")
 	var states [2]persistence.State
-	var copies [2]persistence.Write
+	var both [2]persistence.Write
 	for i, name := range []string{"many spans", "messages and items"} {
-		copies[i] = copyWrite(key, uint64(i), orders(key)[name])
-		states[i] = stateOf(uint64(i), orders(key)[name], 10)
+		both[i] = snapshotWrite(key, uint64(i), snapshots(key)[name])
+		states[i] = stateOf(uint64(i), snapshots(key)[name], 10)
 	}
-	commit(t, s, copies[0])
+	commit(t, s, both[0])
 	done := make(chan struct{})
 	var reader sync.WaitGroup
 	reader.Go(func() {
@@ -255,13 +240,13 @@ func testLoadDuringCopy(t *testing.T, subject Subject) {
 				return
 			}
 			if a, b := differ(st, &states[0]), differ(st, &states[1]); a != "" && b != "" {
-				t.Errorf("neither the one copy (%s) nor the other (%s)", a, b)
+				t.Errorf("neither the one snapshot (%s) nor the other (%s)", a, b)
 				return
 			}
 		}
 	})
 	for i := range 100 {
-		commit(t, s, copies[(i+1)%2])
+		commit(t, s, both[(i+1)%2])
 	}
 	close(done)
 	reader.Wait()
