@@ -99,8 +99,8 @@ func evenMeta() persistence.Meta {
 	}, Slots: 10}
 }
 
-// reseal returns the frame with a correct checksum.
-func reseal(b []byte) []byte {
+// fixChecksum returns the frame with a correct checksum.
+func fixChecksum(b []byte) []byte {
 	body := b[:len(b)-4]
 	return binary.LittleEndian.AppendUint32(bytes.Clone(body), crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 }
@@ -149,7 +149,7 @@ func TestCodecShape(t *testing.T) {
 		b := c.append(nil, c.values[len(c.values)-1])
 		body := b[:len(b)-4]
 		frame := func(parts ...[]byte) []byte {
-			return reseal(append(bytes.Join(parts, nil), 0, 0, 0, 0))
+			return fixChecksum(append(bytes.Join(parts, nil), 0, 0, 0, 0))
 		}
 		for name, test := range map[string]struct {
 			frame []byte
@@ -171,9 +171,9 @@ func TestCodecShape(t *testing.T) {
 	}
 }
 
-// TestCodecReadsTheVersionBefore decodes values in the format of an older program, in which every
+// TestCodecReadsOlderVersion decodes values in the format of an older program, in which every
 // turn was one message.
-func TestCodecReadsTheVersionBefore(t *testing.T) {
+func TestCodecReadsOlderVersion(t *testing.T) {
 	hash, body := bytes.Repeat([]byte{1}, 16), bytes.Repeat([]byte{2}, 16)
 	for _, test := range []struct {
 		codec string
@@ -192,7 +192,7 @@ func TestCodecReadsTheVersionBefore(t *testing.T) {
 			if c.name != test.codec {
 				continue
 			}
-			got, err := c.decode(reseal(append(test.body, 0, 0, 0, 0)))
+			got, err := c.decode(fixChecksum(append(test.body, 0, 0, 0, 0)))
 			if err != nil || !reflect.DeepEqual(got, test.want) {
 				t.Errorf("%s: got %+v, %v, want %+v", c.name, got, err, test.want)
 			}
@@ -209,7 +209,7 @@ func TestCodecTrustsNoLength(t *testing.T) {
 		"key entry": append(append([]byte{'K', 2, 1}, make([]byte, 32)...), append([]byte{1, 1, 1, 1}, huge...)...),
 		"life":      append([]byte{'L', 1, 1}, huge...),
 	} {
-		frame := reseal(append(b, 0, 0, 0, 0))
+		frame := fixChecksum(append(b, 0, 0, 0, 0))
 		for _, c := range codecs() {
 			if c.name != name {
 				continue
@@ -225,10 +225,10 @@ func TestCodecTrustsNoLength(t *testing.T) {
 func TestNumbersHaveOneForm(t *testing.T) {
 	short := []byte{'L', 1, 5, 0}
 	long := []byte{'L', 1, 0x85, 0x00, 0}
-	if _, err := persistence.DecodeLife(reseal(append(short, 0, 0, 0, 0))); err != nil {
+	if _, err := persistence.DecodeLife(fixChecksum(append(short, 0, 0, 0, 0))); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := persistence.DecodeLife(reseal(append(long, 0, 0, 0, 0))); !errors.Is(err, persistence.ErrCorrupt) {
+	if _, err := persistence.DecodeLife(fixChecksum(append(long, 0, 0, 0, 0))); !errors.Is(err, persistence.ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }
@@ -269,7 +269,7 @@ func TestDecodeMetaChecksItsParts(t *testing.T) {
 	m := evenMeta()
 	b := persistence.AppendMeta(nil, &m)
 	b[5] = 2
-	if got, err := persistence.DecodeMeta(reseal(b)); !errors.Is(err, persistence.ErrCorrupt) {
+	if got, err := persistence.DecodeMeta(fixChecksum(b)); !errors.Is(err, persistence.ErrCorrupt) {
 		t.Errorf("neither even nor uneven: %+v, %v, want ErrCorrupt", got, err)
 	}
 }
@@ -343,9 +343,9 @@ func TestItemNoticesDamage(t *testing.T) {
 	// If the key is empty, the checksum is that of the frame alone.
 	loose := persistence.AppendItem(nil, nil, []byte("value"))
 	loose[1] = 200
-	check("of a newer version", reseal(loose), nil, persistence.ErrFormat)
+	check("of a newer version", fixChecksum(loose), nil, persistence.ErrFormat)
 	loose[0] = '?'
-	check("of another kind", reseal(loose), nil, persistence.ErrCorrupt)
+	check("of another kind", fixChecksum(loose), nil, persistence.ErrCorrupt)
 }
 
 func TestLifeNext(t *testing.T) {

@@ -1,12 +1,15 @@
 package persistence
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/parlor-sse/parlor/persistence/metricset"
 )
 
 // ErrBusy is returned when the commit queue is full.
@@ -65,19 +68,6 @@ func (c CommitterConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-func (c CommitterConfig) withDefaults() CommitterConfig {
-	if c.QueueWrites == 0 {
-		c.QueueWrites = DefaultQueueWrites
-	}
-	if c.QueueBytes == 0 {
-		c.QueueBytes = DefaultQueueBytes
-	}
-	if c.BatchBytes == 0 {
-		c.BatchBytes = DefaultBatchBytes
-	}
-	return c
-}
-
 // Committer collects the writes of all rooms into batches (group commit). While the store commits
 // one batch, new writes are added to the next one. So one fsync serves all writes that arrived
 // during the fsync before it, and batches grow with the load. A write waits for a timer only if
@@ -102,7 +92,7 @@ type Committer struct {
 	err    error // of the store, after it has failed
 
 	// Owned by the commit goroutine.
-	tally ownerTally
+	owners ownerCounts
 }
 
 // commitQueue is a list of writes with their owners: owners[i] has submitted writes[i].
@@ -117,9 +107,12 @@ func OpenCommitter(store Store, cfg CommitterConfig) (*Committer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("open committer: %w", err)
 	}
+	cfg.QueueWrites = cmp.Or(cfg.QueueWrites, DefaultQueueWrites)
+	cfg.QueueBytes = cmp.Or(cfg.QueueBytes, DefaultQueueBytes)
+	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, DefaultBatchBytes)
 	c := &Committer{
 		store: store,
-		cfg:   cfg.withDefaults(),
+		cfg:   cfg,
 		wake:  make(chan struct{}, 1),
 		done:  make(chan struct{}),
 	}
@@ -238,7 +231,7 @@ func (c *Committer) run() {
 		switch {
 		case len(q.writes) > 0:
 			several := len(q.writes) >= gatherFrom
-			c.drain(q)
+			c.commitAll(q)
 			if several && !closed {
 				time.Sleep(c.cfg.Gather)
 			}
@@ -260,10 +253,10 @@ func (c *Committer) take() (q commitQueue, closed bool) {
 	return q, c.closed
 }
 
-// drain commits the queue batch by batch, and then keeps its arrays for reuse.
-func (c *Committer) drain(q commitQueue) {
+// commitAll commits the queue batch by batch, and then keeps its arrays for reuse.
+func (c *Committer) commitAll(q commitQueue) {
 	for start := 0; start < len(q.writes); {
-		end, size := c.cut(q.writes, start)
+		end, size := c.nextBatch(q.writes, start)
 		if err := c.commit(q.writes[start:end]); err != nil {
 			c.fail(err, q.owners[start:])
 			return
@@ -272,7 +265,7 @@ func (c *Committer) drain(q commitQueue) {
 		c.writes -= end - start
 		c.bytes -= size
 		c.mu.Unlock()
-		c.tally.report(q.owners[start:end], nil)
+		c.owners.report(q.owners[start:end], nil)
 		start = end
 	}
 	clear(q.writes)
@@ -282,8 +275,8 @@ func (c *Committer) drain(q commitQueue) {
 	c.spare = commitQueue{writes: q.writes[:0], owners: q.owners[:0]}
 }
 
-// cut returns the end of the batch that begins at start, and the size of this batch.
-func (c *Committer) cut(writes []Write, start int) (end, size int) {
+// nextBatch returns the end of the batch that begins at start, and the size of this batch.
+func (c *Committer) nextBatch(writes []Write, start int) (end, size int) {
 	size = writes[start].size()
 	for end = start + 1; end < len(writes); end++ {
 		n := writes[end].size()
@@ -316,9 +309,157 @@ func (c *Committer) fail(err error, owners []Owner) {
 	c.writes, c.bytes = 0, 0
 	c.mu.Unlock()
 
-	c.tally.report(owners, err)
-	c.tally.report(queued, err)
+	c.owners.report(owners, err)
+	c.owners.report(queued, err)
 	if c.cfg.Failed != nil {
 		c.cfg.Failed(err)
 	}
+}
+
+// ownerCounts counts the writes of each owner in a batch, so that Committed is called only once for
+// each owner.
+type ownerCounts struct {
+	counts []ownerCount
+	index  map[Owner]int // of the owner in counts
+}
+
+type ownerCount struct {
+	owner Owner
+	n     int
+}
+
+// report calls Committed once for each owner, with the number of its writes. The order is that in
+// which the owners first occur in the batch.
+func (t *ownerCounts) report(owners []Owner, err error) {
+	if t.index == nil {
+		t.index = make(map[Owner]int)
+	}
+	at := 0
+	for i, o := range owners {
+		// Writes of one room often follow each other, and need only one lookup.
+		if i == 0 || o != owners[i-1] {
+			at = t.find(o)
+		}
+		t.counts[at].n++
+	}
+	for i, c := range t.counts {
+		c.owner.Committed(c.n, err)
+		// clear(t.index) would be slow: after one large batch the map stays large, and clear walks
+		// all of it.
+		delete(t.index, c.owner)
+		t.counts[i] = ownerCount{}
+	}
+	t.counts = t.counts[:0]
+}
+
+// find returns the index of the owner in counts. If the owner is not there yet, it is added.
+func (t *ownerCounts) find(o Owner) int {
+	at, ok := t.index[o]
+	if !ok {
+		at = len(t.counts)
+		t.index[o] = at
+		t.counts = append(t.counts, ownerCount{owner: o})
+	}
+	return at
+}
+
+// How much memory the parts of a write need besides their texts, in bytes.
+const (
+	writeOverhead = 192 // the Write itself, its turn, a key entry, a fence, keys and checksums
+	spanOverhead  = 12
+	partOverhead  = 64 // a record after the first, an item, a key
+)
+
+// size returns how much memory the write needs in a queue or a batch. The result is accurate to a
+// few per cent.
+func (w *Write) size() int {
+	n := writeOverhead + len(w.Room.Kind) + len(w.Room.Name) + spanOverhead*len(w.Head.Lineage)
+	if w.Turn != nil {
+		n += w.Turn.size()
+	}
+	if c := w.Copy; c != nil {
+		n += spanOverhead*len(c.Lineage) + partOverhead*(len(c.Keys)+len(c.History)+c.Storage.Len())
+		n += recordsSize(c.History) + c.Storage.Bytes()
+		for i := range c.Keys {
+			n += len(c.Keys[i].Answer)
+		}
+	}
+	return n
+}
+
+func (t *Turn) size() int {
+	n := recordsSize(t.Records) + partOverhead*max(0, len(t.Records)-1)
+	if t.Key != nil {
+		n += len(t.Key.Answer)
+	}
+	if c := t.Change; c != nil {
+		n += partOverhead * (len(c.Puts) + len(c.Deletes))
+		for i := range c.Puts {
+			n += c.Puts[i].size()
+		}
+		for _, key := range c.Deletes {
+			n += len(key)
+		}
+	}
+	return n
+}
+
+func recordsSize(records []Record) (n int) {
+	for i := range records {
+		n += len(records[i].Event) + len(records[i].Data)
+	}
+	return n
+}
+
+// commitMetrics are the metrics of a committer.
+type commitMetrics struct {
+	set *metricset.Set
+
+	batches  prometheus.Counter
+	writes   prometheus.Counter
+	turns    prometheus.Counter
+	messages prometheus.Counter
+	refused  prometheus.Counter
+	insisted prometheus.Counter
+	size     prometheus.Histogram
+	seconds  prometheus.Histogram
+}
+
+// newCommitMetrics registers the metrics of a committer with r, unless r is nil. queued returns the
+// writes and bytes that wait or are being committed.
+func newCommitMetrics(r prometheus.Registerer, queued func() (writes, bytes int)) (*commitMetrics, error) {
+	set := metricset.New("commit")
+	m := &commitMetrics{
+		set:      set,
+		batches:  set.Counter("batches_total", "Batches made durable."),
+		writes:   set.Counter("writes_total", "Writes made durable."),
+		turns:    set.Counter("turns_total", "Turns of rooms made durable."),
+		messages: set.Counter("messages_total", "Messages made durable with their rooms' turns."),
+		refused:  set.Counter("refused_total", "Writes refused because the commit queue was full."),
+		insisted: set.Counter("insisted_total", "Writes accepted although the commit queue was full."),
+		size: set.Histogram("batch_writes", "Writes in a batch.",
+			prometheus.ExponentialBuckets(1, 4, 9)), // 1 to 65,536
+		seconds: set.Histogram("seconds", "Time the store took to make a batch durable.",
+			prometheus.ExponentialBuckets(0.000125, 2, 16)), // 125 µs to 4 s
+	}
+	set.Gauge("queue_writes", "Writes that wait for the disk.", func() float64 { n, _ := queued(); return float64(n) })
+	set.Gauge("queue_bytes", "Bytes in the writes that wait for the disk.", func() float64 { _, n := queued(); return float64(n) })
+	return m, set.Register(r)
+}
+
+// observe counts a batch that was made durable.
+func (m *commitMetrics) observe(batch []Write, took time.Duration) {
+	turns, messages := 0, 0
+	for i := range batch {
+		if t := batch[i].Turn; t != nil {
+			turns++
+			messages += len(t.Records)
+		}
+	}
+	m.batches.Inc()
+	m.writes.Add(float64(len(batch)))
+	m.turns.Add(float64(turns))
+	m.messages.Add(float64(messages))
+	m.size.Observe(float64(len(batch)))
+	m.seconds.Observe(took.Seconds())
 }

@@ -68,15 +68,15 @@ func (s *slowStore) check(t *testing.T, want ...[]uint64) {
 
 // fakeOwner records the calls of Committed.
 type fakeOwner struct {
-	mu   sync.Mutex
-	told []int
-	err  error
+	mu      sync.Mutex
+	results []int
+	err     error
 }
 
 func (o *fakeOwner) Committed(n int, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.told = append(o.told, n)
+	o.results = append(o.results, n)
 	o.err = err
 }
 
@@ -84,8 +84,8 @@ func (o *fakeOwner) check(t *testing.T, want ...int) {
 	t.Helper()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !slices.Equal(o.told, want) {
-		t.Errorf("owner was told %v, want %v", o.told, want)
+	if !slices.Equal(o.results, want) {
+		t.Errorf("owner got %v, want %v", o.results, want)
 	}
 }
 
@@ -129,7 +129,7 @@ func submit(t testing.TB, c *persistence.Committer, o persistence.Owner, seqs ..
 	}
 }
 
-func TestCommitterGathers(t *testing.T) {
+func TestCommitterBatchesWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlowStore()
 		c := openCommitter(t, s, persistence.CommitterConfig{})
@@ -304,7 +304,7 @@ func TestCommitterFails(t *testing.T) {
 		a.check(t, 1, 3)
 		b.check(t, 1, 1)
 		if !errors.Is(a.err, broken) || !errors.Is(b.err, broken) {
-			t.Errorf("owners were told %v and %v, want %v", a.err, b.err, broken)
+			t.Errorf("owners got %v and %v, want %v", a.err, b.err, broken)
 		}
 		for range 3 {
 			if err := c.Submit(testWrite(7), a); !errors.Is(err, broken) {
@@ -345,14 +345,14 @@ func TestCommitterManyOwners(t *testing.T) {
 		return nil
 	}}
 	c := openCommitter(t, s, persistence.CommitterConfig{BatchBytes: 20_000})
-	var told [owners]countingOwner
+	var results [owners]countingOwner
 	var wg sync.WaitGroup
 	for i := range owners {
 		wg.Go(func() {
 			for seq := range uint64(writes) {
 				w := testWrite(seq + 1)
 				w.Room.Name = fmt.Sprint(i)
-				if err := c.Submit(w, &told[i]); err != nil {
+				if err := c.Submit(w, &results[i]); err != nil {
 					t.Errorf("submit: %v", err)
 				}
 			}
@@ -365,9 +365,9 @@ func TestCommitterManyOwners(t *testing.T) {
 	if total != owners*writes {
 		t.Errorf("%d writes were committed, want %d", total, owners*writes)
 	}
-	for i := range told {
-		if n := told[i].n.Load(); n != writes {
-			t.Errorf("owner %d was told of %d writes, want %d", i, n, writes)
+	for i := range results {
+		if n := results[i].n.Load(); n != writes {
+			t.Errorf("owner %d got the results of %d writes, want %d", i, n, writes)
 		}
 	}
 }
@@ -382,7 +382,7 @@ func TestCommitterConfigValidate(t *testing.T) {
 	}
 	bad := persistence.CommitterConfig{QueueWrites: -1, QueueBytes: -1, BatchBytes: -1}
 	if _, err := persistence.OpenCommitter(nil, bad); err == nil {
-		t.Error("negative bounds were taken")
+		t.Error("negative limits were accepted")
 	}
 }
 

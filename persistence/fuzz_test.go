@@ -21,7 +21,7 @@ func fuzzCodec(f *testing.F, c codec) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		frame := reseal(append(bytes.Clone(body), 0, 0, 0, 0))
+		frame := fixChecksum(append(bytes.Clone(body), 0, 0, 0, 0))
 		v, err := c.decode(frame)
 		if err != nil {
 			if !errors.Is(err, persistence.ErrCorrupt) && !errors.Is(err, persistence.ErrFormat) {
@@ -38,7 +38,7 @@ func fuzzCodec(f *testing.F, c codec) {
 		}
 		// Without its checksum, the frame must be refused.
 		if _, err := c.decode(body); err == nil {
-			t.Fatalf("%x was taken without its checksum", body)
+			t.Fatalf("%x was accepted without its checksum", body)
 		}
 	})
 }

@@ -75,17 +75,9 @@ var _ Store = (*MemoryStore)(nil)
 // NewMemoryStore returns an empty store. If cfg.History is out of range, the store uses
 // DefaultHistory or MaxHistory instead.
 func NewMemoryStore(cfg MemoryConfig) *MemoryStore {
-	history := cfg.History
-	if history <= 0 {
-		history = DefaultHistory
-	}
-	epoch := cfg.Life
-	if epoch == 0 {
-		epoch = uint64(time.Now().UnixMilli())
-	}
 	return &MemoryStore{
-		history: min(history, MaxHistory),
-		life:    Life{Epoch: epoch},
+		history: cmp.Or(min(max(cfg.History, 0), MaxHistory), DefaultHistory),
+		life:    Life{Epoch: cmp.Or(cfg.Life, uint64(time.Now().UnixMilli()))},
 		rooms:   make(map[RoomKey]*memoryRoom),
 		index:   newMemoryIndex(),
 	}

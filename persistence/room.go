@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -244,10 +245,5 @@ func (l Lineage) Current() uint64 {
 
 // Knows reports whether the lineage has a span with the epoch.
 func (l Lineage) Knows(epoch uint64) bool {
-	for _, s := range l {
-		if s.Epoch == epoch {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l, func(s Span) bool { return s.Epoch == epoch })
 }

@@ -96,7 +96,7 @@ func TestLineageBeginForgetsTheOldest(t *testing.T) {
 	}
 }
 
-func TestLineageJudges(t *testing.T) {
+func TestLineageAdmits(t *testing.T) {
 	l := persistence.Lineage{{7, 10}, {9, 15}, {12, 16}}
 	for _, test := range []struct {
 		at     persistence.Position

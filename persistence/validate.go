@@ -52,7 +52,7 @@ func (w *Write) check() error {
 	switch {
 	case w.Forget:
 		if turn || snapshot || w.Fence != nil {
-			return errors.New("forget comes with something else")
+			return errors.New("a write that removes a room also has a turn, a snapshot or a fence")
 		}
 	case turn && snapshot:
 		return errors.New("both a turn and a snapshot")

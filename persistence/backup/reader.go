@@ -56,7 +56,7 @@ func (r *Reader) Header() Header { return r.header }
 // the error is io.EOF if the backup is complete, and otherwise ErrDamaged.
 func (r *Reader) Next() (key, value []byte, err error) {
 	for len(r.rest) == 0 {
-		if err := r.more(); err != nil {
+		if err := r.nextEntry(); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -76,8 +76,8 @@ func (r *Reader) Next() (key, value []byte, err error) {
 	return key, value, nil
 }
 
-// more reads the next entry, which has keys and values or is the end.
-func (r *Reader) more() error {
+// nextEntry reads the next entry, which has keys and values or is the end.
+func (r *Reader) nextEntry() error {
 	if r.ended {
 		return io.EOF
 	}
@@ -88,7 +88,7 @@ func (r *Reader) more() error {
 		return r.end()
 	}
 	if want := entryName(r.sum.Entries + 1); r.name != want {
-		return r.damaged(fmt.Errorf("%s belongs here", want))
+		return r.damaged(fmt.Errorf("%s was expected here", want))
 	}
 	r.sum.Entries++
 	var err error
@@ -119,18 +119,18 @@ func (r *Reader) entry() error {
 	r.name, r.begins = "", r.from.read
 	h, err := r.tar.Next()
 	if err != nil {
-		return r.broken(err)
+		return r.readError(err)
 	}
 	r.name = h.Name
 	if h.Size > maxEntry {
-		return r.damaged(fmt.Errorf("it has %d bytes, more than any has", h.Size))
+		return r.damaged(fmt.Errorf("it has %d bytes, and the limit is %d", h.Size, maxEntry))
 	}
 	if int64(cap(r.packed)) < h.Size {
 		r.packed = make([]byte, h.Size)
 	}
 	r.packed = r.packed[:h.Size]
 	if _, err := io.ReadFull(r.tar, r.packed); err != nil {
-		return r.broken(err)
+		return r.readError(err)
 	}
 	if h.PAXRecords[sumRecord] != sumOf(r.packed) {
 		return r.damaged(errors.New("its checksum does not match"))
@@ -138,8 +138,8 @@ func (r *Reader) entry() error {
 	return nil
 }
 
-// broken returns the error for a backup that is incomplete or can't be read.
-func (r *Reader) broken(err error) error {
+// readError returns the error for a backup that is incomplete or can't be read.
+func (r *Reader) readError(err error) error {
 	switch {
 	case r.from.err != nil && !errors.Is(r.from.err, io.EOF):
 		return fmt.Errorf("read the backup at byte %d: %w", r.from.read, r.from.err)

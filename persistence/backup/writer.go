@@ -28,7 +28,7 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 	}
 	h.Format = Format
 	b := &Writer{header: h, tar: tar.NewWriter(w), zstd: encoder}
-	return b, b.describe(headerName, h)
+	return b, b.writeJSON(headerName, h)
 }
 
 // Put adds a key and its value, and does not keep the slices. The keys must be in ascending order.
@@ -60,7 +60,7 @@ func (w *Writer) Close() error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if err := w.describe(endName, w.sum); err != nil {
+	if err := w.writeJSON(endName, w.sum); err != nil {
 		return err
 	}
 	if err := w.tar.Close(); err != nil {
@@ -69,7 +69,7 @@ func (w *Writer) Close() error {
 	return w.zstd.Close()
 }
 
-func (w *Writer) describe(name string, v any) error {
+func (w *Writer) writeJSON(name string, v any) error {
 	content, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)

@@ -47,8 +47,8 @@ const (
 // Guard knows how much of the process's memory is in use. Any goroutine may call its methods. A nil
 // *Guard has no limit.
 type Guard struct {
-	limit int64
-	due   chan struct{} // holds a token if somebody waits for a measurement
+	limit     int64
+	requested chan struct{} // holds a token if somebody waits for a measurement
 
 	used     atomic.Int64 // at the last measurement
 	outside  atomic.Int64 // in use, but not by Go
@@ -62,7 +62,7 @@ type Guard struct {
 
 // NewGuard returns a guard for a limit in bytes. It measures only while Run runs.
 func NewGuard(limit int64) *Guard {
-	return &Guard{limit: limit, due: make(chan struct{}, 1), measured: make(chan struct{})}
+	return &Guard{limit: limit, requested: make(chan struct{}, 1), measured: make(chan struct{})}
 }
 
 // Run measures after each garbage collection, until ctx ends.
@@ -81,7 +81,7 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-collected:
-		case <-g.due:
+		case <-g.requested:
 			collect()
 		case <-again:
 			collect()
@@ -105,8 +105,8 @@ func inUse() (bytes int64) {
 	return bytes
 }
 
-// record notes a measurement. A reservation outlasts one of them, because the collection may have
-// begun before the memory was allocated.
+// record stores a measurement. A reservation expires only at the second measurement, because the
+// first collection may have begun before the memory was allocated.
 func (g *Guard) record(used int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -185,7 +185,7 @@ func (g *Guard) Reserve(bytes int, level Level) bool {
 			return true
 		}
 		select {
-		case g.due <- struct{}{}:
+		case g.requested <- struct{}{}:
 		default:
 		}
 		select {

@@ -45,7 +45,7 @@ func names(t *testing.T, g prometheus.Gatherer) (all []string) {
 	return all
 }
 
-func TestMetricsAreWhatTheyWereMade(t *testing.T) {
+func TestMetricsKeepTypeAndValue(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	if err := filled("it").Register(registry); err != nil {
 		t.Fatal(err)

@@ -31,8 +31,8 @@ const (
 )
 
 const (
-	waitForMemory = 2 * time.Second
-	checkMemory   = 20 * time.Millisecond
+	memoryTimeout      = 2 * time.Second
+	memoryPollInterval = 20 * time.Millisecond
 )
 
 // NewBudget returns a budget of limit bytes, or nil for 0. If the guard finds that the whole process
@@ -79,11 +79,11 @@ func (b *Budget) Low() <-chan struct{} {
 	return b.low
 }
 
-// IdleTimeout returns how long an idle room may stay in memory. The result is most if enough memory
+// IdleTimeout returns how long an idle room may stay in memory. The result is longest if enough memory
 // is free, and less if memory is low.
-func (b *Budget) IdleTimeout(most time.Duration) time.Duration {
+func (b *Budget) IdleTimeout(longest time.Duration) time.Duration {
 	share := (b.free() - freeForAnyIdle) / (freeForIdle - freeForAnyIdle)
-	return time.Duration(float64(most) * min(1, max(0, share)))
+	return time.Duration(float64(longest) * min(1, max(0, share)))
 }
 
 // Reserve adds the expected size of a room that will now be read, if there is enough memory for it,
@@ -100,8 +100,8 @@ func (b *Budget) Reserve(toOwn bool) (size int64, ok bool) {
 	return size, true
 }
 
-// Read gives back what Reserve has added, and learns how large rooms are. Most rooms have neighbours
-// of about the same size.
+// Read gives back what Reserve has added, and updates the expected size of a room. Rooms that are
+// read one after the other usually have about the same size.
 func (b *Budget) Read(reserved, size int64) {
 	if b != nil {
 		b.used.Add(-reserved)
@@ -133,9 +133,9 @@ func (b *Budget) Wait(stop <-chan struct{}, toOwn func() bool) bool {
 	if b == nil || b.enough(toOwn()) {
 		return true
 	}
-	ticker := time.NewTicker(checkMemory)
+	ticker := time.NewTicker(memoryPollInterval)
 	defer ticker.Stop()
-	for waited := time.Duration(0); waited < waitForMemory; waited += checkMemory {
+	for waited := time.Duration(0); waited < memoryTimeout; waited += memoryPollInterval {
 		select {
 		case b.low <- struct{}{}:
 		default:

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/parlor-sse/parlor/persistence"
@@ -8,11 +9,11 @@ import (
 	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
-// needTicks notes that the replica's core needs the next tick. The caller has locked the replica.
+// needTicks records that the replica's core needs the next tick. The caller has locked the replica.
 func (s *Set) needTicks(r *replica) {
 	sh := r.shard
 	sh.tickMu.Lock()
-	sh.ticking[r] = struct{}{}
+	sh.ticking = append(sh.ticking, r)
 	sh.tickMu.Unlock()
 	select {
 	case s.ticks <- struct{}{}:
@@ -25,14 +26,8 @@ func (s *Set) needTicks(r *replica) {
 func (sh *shard) takeTicking() []*replica {
 	sh.tickMu.Lock()
 	defer sh.tickMu.Unlock()
-	if len(sh.ticking) == 0 {
-		return nil
-	}
-	all := make([]*replica, 0, len(sh.ticking))
-	for r := range sh.ticking {
-		all = append(all, r)
-	}
-	clear(sh.ticking)
+	all := slices.Clone(sh.ticking)
+	sh.ticking = slices.Delete(sh.ticking, 0, len(all))
 	return all
 }
 
@@ -83,7 +78,7 @@ func (s *Set) watch() {
 }
 
 // checkQuorum ends an ownership when no quorum has been reachable for QuorumTimeout. The owner
-// can't commit anything, and its publishers have to know that. Its listeners may see an old state.
+// can't commit anything, and its publishers have to know that. Its subscribers may see an old state.
 func (s *Set) checkQuorum(r *replica) {
 	own := r.owner
 	if own == nil {
@@ -97,7 +92,7 @@ func (s *Set) checkQuorum(r *replica) {
 	case own.unreachableSince.IsZero():
 		own.unreachableSince = time.Now()
 	case time.Since(own.unreachableSince) >= s.cfg.QuorumTimeout:
-		r.announce(replication.Deposed{Reason: replication.ReasonNoQuorum})
+		r.notifyOwner(replication.Deposed{Reason: replication.ReasonNoQuorum})
 		r.input(replication.Release{})
 	}
 }

@@ -178,7 +178,7 @@ func (o *owner) next() any {
 	case e := <-o.events:
 		return e
 	case <-time.After(30 * time.Second):
-		o.t.Fatal("nothing was said to the owner")
+		o.t.Fatal("the owner got no event")
 		return nil
 	}
 }

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"time"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/persistence/metricset"
@@ -32,7 +30,7 @@ func newMetrics(reg prometheus.Registerer, s *Set) (*metrics, error) {
 		damaged:   set.Counter("damaged_total", "Replicas found damaged on this node's disk."),
 		overflow:  set.Counter("overflow_total", "Messages dropped because too many waited for a replica to be read from disk."),
 		forgotten: set.Counter("forgotten_total", "Replicas deleted because other nodes hold the room now."),
-		noMemory:  set.Counter("no_memory_total", "Replicas not read from disk because rooms use all the memory that they may."),
+		noMemory:  set.Counter("no_memory_total", "Replicas not read from disk because rooms have reached their memory limit."),
 		quorum: set.Histogram("quorum_seconds", "Time from the proposal of a turn to its commit by a quorum.",
 			prometheus.ExponentialBuckets(0.00025, 2, 16)),
 	}
@@ -48,25 +46,4 @@ func (m *metrics) refuse(r replication.Refuse) {
 		reason = "ring"
 	}
 	m.refused.WithLabelValues(reason).Inc()
-}
-
-// proposals has the times at which turns were proposed, to measure how long their commits take.
-type proposals struct {
-	first uint64 // number of the turn that was proposed at times[0]
-	times []time.Time
-}
-
-func (p *proposals) add(number uint64) {
-	if len(p.times) == 0 {
-		p.first = number
-	}
-	p.times = append(p.times, time.Now())
-}
-
-// committed records how long each turn up to number took, and removes these turns.
-func (p *proposals) committed(number uint64, seconds prometheus.Histogram) {
-	for len(p.times) > 0 && p.first <= number {
-		seconds.Observe(time.Since(p.times[0]).Seconds())
-		p.times, p.first = p.times[1:], p.first+1
-	}
 }

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replication"
@@ -40,6 +43,27 @@ type Ownership struct {
 	to               Owner
 	unreachableSince time.Time // zero while a quorum is reachable
 	proposed         proposals
+}
+
+// proposals has the times at which turns were proposed, to measure how long their commits take.
+type proposals struct {
+	first uint64 // number of the turn that was proposed at times[0]
+	times []time.Time
+}
+
+func (p *proposals) add(number uint64) {
+	if len(p.times) == 0 {
+		p.first = number
+	}
+	p.times = append(p.times, time.Now())
+}
+
+// committed records how long each turn up to number took, and removes these turns.
+func (p *proposals) committed(number uint64, seconds prometheus.Histogram) {
+	for len(p.times) > 0 && p.first <= number {
+		seconds.Observe(time.Since(p.times[0]).Seconds())
+		p.times, p.first = p.times[1:], p.first+1
+	}
 }
 
 // acquire makes own the ownership of the replica, and asks the core to own the room.
@@ -125,7 +149,7 @@ func (r *replica) input(in replication.Input) {
 	case r.deleted != nil: // dropped, because an answer would be wrong once the replica is deleted
 	case r.core != nil:
 		r.step(in)
-	case len(r.queue) < r.set.cfg.MaxQueued:
+	case len(r.queue) < maxQueued:
 		r.queue = append(r.queue, in)
 	default:
 		r.set.metrics.overflow.Inc() // the same as a lost message: the sender sends it again
@@ -176,7 +200,7 @@ func (r *replica) perform(e replication.Effects) {
 		r.to = r.to[:0]
 	}
 	for _, ev := range e.Events {
-		r.announce(ev)
+		r.notifyOwner(ev)
 	}
 }
 
@@ -188,8 +212,8 @@ func sameTurns(a, b replication.Message) bool {
 	return ok && too && x.Ballot == y.Ballot && x.First == y.First && len(x.Turns) == len(y.Turns)
 }
 
-// announce reports an event to the owner.
-func (r *replica) announce(ev replication.Event) {
+// notifyOwner reports an event to the owner.
+func (r *replica) notifyOwner(ev replication.Event) {
 	own := r.owner
 	if own == nil {
 		return
@@ -222,4 +246,104 @@ func (r *replica) Committed(n int, err error) {
 	if err == nil && !r.removed {
 		r.step(replication.Durable{N: n})
 	}
+}
+
+const (
+	maxLoads  = 16  // cores that may be read from disk at the same time
+	maxQueued = 256 // inputs that may wait while a room's core is read from disk
+)
+
+// load reads the replica from disk, and gives its core the inputs that came in the meantime.
+func (r *replica) load() {
+	s := r.set
+	var reserved int64
+	for ok := false; !ok; {
+		if !s.cfg.Budget.Wait(s.stop, r.isOwned) {
+			s.metrics.noMemory.Inc()
+			s.failLoad(r, replication.ReasonNoMemory)
+			return
+		}
+		select {
+		case s.loading <- struct{}{}:
+		case <-s.stop:
+			return
+		}
+		// Others that have waited for the same memory may have taken it.
+		if reserved, ok = s.cfg.Budget.Reserve(r.isOwned()); !ok {
+			<-s.loading
+		}
+	}
+	state, err := s.read(r.key)
+	<-s.loading
+	defer func() { s.cfg.Budget.Read(reserved, r.size()) }()
+	if err != nil {
+		s.cfg.Logger.Error("replica of room can't be read", "room", r.key.Name, "err", err)
+		s.failLoad(r, replication.ReasonNoQuorum)
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.removed {
+		return
+	}
+	r.core = replication.New(replication.Options{
+		Self: s.cfg.Node, Life: s.cfg.Store.Life().Epoch, Incarnation: s.cfg.Incarnation,
+		Window: s.cfg.Window, WindowBytes: s.cfg.WindowBytes, History: s.cfg.Histories.Of(r.key.Kind, s.cfg.History),
+	}, state)
+	r.step(replication.Configure{ReplicaSets: s.cfg.ReplicaSets(r.key)})
+	queue := r.queue
+	r.queue = nil
+	for _, in := range queue {
+		r.step(in)
+	}
+}
+
+// read returns what the disk holds of a room. If the data is too damaged to be read, nobody knows
+// what this replica has promised. Then the replica takes no part in anything until the node gets an
+// empty disk, and the room continues with its other replicas.
+func (s *Set) read(key persistence.RoomKey) (*persistence.State, error) {
+	state, err := s.cfg.Store.Load(key)
+	switch {
+	case errors.Is(err, persistence.ErrCorrupt):
+		s.metrics.damaged.Inc()
+		s.cfg.Logger.Error("replica of room is damaged and not used; stop this node, empty its data directory and start it again: the other nodes have the room",
+			"room", key.Name, "err", err)
+		return &persistence.State{Damaged: true}, nil
+	case err != nil:
+		return nil, err
+	case state.Damaged:
+		s.metrics.damaged.Inc()
+		s.cfg.Logger.Error("replica of room lacks some of its data; the room's owner will replace it",
+			"room", key.Name, "messages", len(state.History))
+	}
+	return state, nil
+}
+
+// failLoad removes a replica from memory after it could not be read from disk, and deposes its owner.
+// The next message for the room starts another attempt to read it.
+func (s *Set) failLoad(r *replica, reason replication.Reason) {
+	r.shard.mu.Lock()
+	r.mu.Lock()
+	owner := r.owner
+	r.owner = nil
+	r.shard.removeLocked(r)
+	r.mu.Unlock()
+	r.shard.mu.Unlock()
+	if owner != nil {
+		owner.to.Deposed(reason)
+	}
+}
+
+// isOwned reports whether code at this node owns the room, or wants to own it.
+func (r *replica) isOwned() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.owner != nil
+}
+
+// size returns how much memory the replica uses.
+func (r *replica) size() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return int64(r.memory)
 }

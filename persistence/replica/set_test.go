@@ -18,7 +18,7 @@ func TestMessagesReachAQuorum(t *testing.T) {
 	if c := o.committed(); c.Replicas < 2 {
 		t.Errorf("committed by %d", c.Replicas)
 	}
-	wait.Until(t, "all copies hold everything", o.own.CaughtUp)
+	wait.Until(t, "all replicas hold everything", o.own.CaughtUp)
 	for name, m := range g.nodes {
 		s, err := m.store.Load(lobby)
 		if err != nil || s.Last != (persistence.Position{Epoch: o.epoch, Seq: 100}) || len(s.History) != 10 {
@@ -89,12 +89,12 @@ func TestForget(t *testing.T) {
 	o, _ := g.own("a")
 	o.propose(3)
 	o.committed()
-	wait.Until(t, "settled", o.own.CaughtUp)
+	wait.Until(t, "all members have caught up", o.own.CaughtUp)
 	o.own.Release()
 	result := make(chan error, 1)
 	g.nodes["c"].Forget(lobby, func(err error) { result <- err })
 	if err := <-result; err == nil {
-		t.Fatal("a copy that the ring counts on was removed")
+		t.Fatal("a replica that the ring counts on was removed")
 	}
 	g.configure(replication.ReplicaSet{Ring: 2, Members: g.members("a", "b")})
 	wait.Until(t, "the copy is gone", func() bool {
@@ -105,7 +105,7 @@ func TestForget(t *testing.T) {
 		t.Errorf("still holds %+v, %v", s, err)
 	}
 	if s, err := g.nodes["b"].store.Load(lobby); err != nil || s.Last.Seq != 3 {
-		t.Errorf("another copy holds %+v, %v", s, err)
+		t.Errorf("another replica holds %+v, %v", s, err)
 	}
 }
 

@@ -261,9 +261,9 @@ func (c *Core) onRefuse(from string, m Refuse) {
 	}
 }
 
-// repeatRequests sends again the requests that have no answer yet. If another node has an equal
+// resendRequests sends again the requests that have no answer yet. If another node has an equal
 // replica, the candidate asks that node for it.
-func (c *Core) repeatRequests() {
+func (c *Core) resendRequests() {
 	k := c.candidate
 	if !k.retry.expired(k.sourceBytes) {
 		return

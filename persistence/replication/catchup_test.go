@@ -8,9 +8,9 @@ import (
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// TestRepeats checks what an owner does if all messages to one member are lost. It sends them again
+// TestResends checks what an owner does if all messages to one member are lost. It sends them again
 // after growing timeouts, and in the end only asks what the member has.
-func TestRepeats(t *testing.T) {
+func TestResends(t *testing.T) {
 	s := newCluster(t, 3, 3)
 	s.acquire(0)
 	s.owned()
@@ -53,8 +53,8 @@ func TestCatchUpComesInParts(t *testing.T) {
 		s.proposeTurn(0, persistence.Turn{Records: []persistence.Record{
 			{Position: at(own.epoch, own.next()), Data: s.sized(60 << 10)}}})
 	}
-	s.net.flying = slices.DeleteFunc(s.net.flying, func(m simMessage) bool { return m.to == 2 })
-	s.settle()
+	s.net.inFlight = slices.DeleteFunc(s.net.inFlight, func(m simMessage) bool { return m.to == 2 })
+	s.runUntilIdle()
 	s.nodes[2].paused = false
 	most, parts := 0, 0
 	s.lost = func(m simMessage) bool {
@@ -87,8 +87,8 @@ func TestCatchUpBeyondTheWindow(t *testing.T) {
 	for range 20 {
 		s.propose(s.nodes[0], 0)
 	}
-	s.net.flying = slices.DeleteFunc(s.net.flying, func(m simMessage) bool { return m.to == 2 })
-	s.settle()
+	s.net.inFlight = slices.DeleteFunc(s.net.inFlight, func(m simMessage) bool { return m.to == 2 })
+	s.runUntilIdle()
 	s.nodes[2].paused = false
 	s.ticks(60)
 	if c := s.nodes[0].cores[0]; !c.CaughtUp() {
@@ -100,15 +100,15 @@ func TestCatchUpBeyondTheWindow(t *testing.T) {
 	}
 }
 
-// TestOvertakingMessages delivers ten turns in reverse order. It checks that the missing turns are
+// TestReorderedMessages delivers ten turns in reverse order. It checks that the missing turns are
 // sent again at once, and only once.
-func TestOvertakingMessages(t *testing.T) {
+func TestReorderedMessages(t *testing.T) {
 	s := newCluster(t, 3, 3)
 	s.acquire(0)
 	for range 10 {
 		s.propose(s.nodes[0], 0)
 	}
-	slices.Reverse(s.net.flying)
+	slices.Reverse(s.net.inFlight)
 	sent := 0
 	s.lost = func(m simMessage) bool {
 		if _, ok := m.message.(replication.Append); ok {
@@ -116,9 +116,9 @@ func TestOvertakingMessages(t *testing.T) {
 		}
 		return false
 	}
-	s.settle()
+	s.runUntilIdle()
 	if c := s.nodes[0].cores[0]; !c.CaughtUp() {
-		t.Error("not settled without a tick")
+		t.Error("the members have not caught up without a tick")
 	}
 	if sent > 2*10+2*2 {
 		t.Errorf("%d messages sent again", sent-2*10)

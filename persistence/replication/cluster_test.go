@@ -42,12 +42,12 @@ func newCluster(t *testing.T, nodes, replicas int) *cluster {
 	return s
 }
 
-// settle delivers messages and makes writes durable until there are none left.
-func (s *cluster) settle() {
+// runUntilIdle delivers messages and makes writes durable until there are none left.
+func (s *cluster) runUntilIdle() {
 	s.Helper()
 	for moved := true; moved; {
 		moved = false
-		for len(s.net.flying) > 0 {
+		for len(s.net.inFlight) > 0 {
 			m := s.net.take(0)
 			moved = true
 			if to := s.nodes[m.to]; to.up && !to.paused && !s.net.cut[m.from][m.to] && !s.lost(m) {
@@ -75,14 +75,14 @@ func (s *cluster) ticks(count int) {
 				n.step(0, replication.Tick{Now: s.clock})
 			}
 		}
-		s.settle()
+		s.runUntilIdle()
 	}
 }
 
 func (s *cluster) acquire(node int) {
 	s.Helper()
 	s.nodes[node].step(0, replication.Acquire{Now: s.clock})
-	s.settle()
+	s.runUntilIdle()
 }
 
 func (s *cluster) proposeTurns(node, count int) {
@@ -90,7 +90,7 @@ func (s *cluster) proposeTurns(node, count int) {
 	for range count {
 		s.propose(s.nodes[node], 0)
 	}
-	s.settle()
+	s.runUntilIdle()
 }
 
 // proposeTurn proposes a turn that the test has made, at the given node. The token of the turn is
@@ -119,7 +119,7 @@ func (s *cluster) learnRings() {
 			n.learn(len(s.rings.docs) - 1)
 		}
 	}
-	s.settle()
+	s.runUntilIdle()
 }
 
 // lastEvent returns the newest event, and removes all events.

@@ -35,14 +35,14 @@ func TestConfirmsShareRounds(t *testing.T) {
 		s.confirm(s.nodes[0], 0)
 	}
 	if got := s.confirmed(); got != nil {
-		t.Fatalf("confirmed %v before anybody was heard", got)
+		t.Fatalf("confirmed %v before any answer", got)
 	}
-	s.settle()
+	s.runUntilIdle()
 	if got := s.confirmed(); !slices.Equal(got, []int{1, 3}) {
 		t.Errorf("confirmed %v", got)
 	}
 	if s.nodes[0].cores[0].NeedsTicks() {
-		t.Error("busy with nothing open")
+		t.Error("needs ticks, although it waits for nothing")
 	}
 }
 
@@ -51,7 +51,7 @@ func TestConfirmRepeatsWhatIsLost(t *testing.T) {
 	s.acquire(0)
 	s.lost = func(m simMessage) bool { _, ok := m.message.(replication.Checked); return ok }
 	s.confirm(s.nodes[0], 0)
-	s.settle()
+	s.runUntilIdle()
 	if !s.nodes[0].cores[0].NeedsTicks() {
 		t.Fatal("wants no ticks")
 	}
@@ -88,9 +88,9 @@ func TestPromiseToAnotherPreventsConfirmation(t *testing.T) {
 	s.acquire(0)
 	s.nodes[1].step(0, replication.Receive{From: "n2", Message: replication.Prepare{Ballot: ballot(2000, 9, 1)}})
 	s.nodes[2].paused = true
-	s.settle()
+	s.runUntilIdle()
 	s.confirm(s.nodes[0], 0)
-	s.settle()
+	s.runUntilIdle()
 	if got := s.confirmed(); got != nil {
 		t.Errorf("confirmed %v", got)
 	}
@@ -129,7 +129,7 @@ func TestOnlyAnswersThatCountConfirm(t *testing.T) {
 	}
 	good := replication.Receive{From: "b", Message: replication.Checked{Ballot: own, Life: 1, Round: 1}}
 	if e := core.Step(replication.Receive{From: "stranger", Message: good.Message}); len(e.Events) > 0 {
-		t.Errorf("counts a stranger: %+v", e.Events)
+		t.Errorf("counts a node that is no member: %+v", e.Events)
 	}
 	if e := core.Step(good); len(e.Events) != 1 || e.Events[0] != (replication.Confirmed{N: 1}) {
 		t.Errorf("%+v", e.Events)

@@ -36,7 +36,7 @@
 // owner's epoch (Accepted) and ring (AcceptedRing). A message keeps the position that its first
 // owner gave it, so its epoch can be lower than Accepted.
 //
-// # The life of a room
+// # The steps of the protocol
 //
 //  1. The first member of the replica set should own the room. It becomes a candidate: it chooses
 //     an epoch above all that it knows, and sends Prepare to the members of the present replica set
@@ -98,7 +98,7 @@
 // count.
 //
 // If more replicas are damaged than may be lost at once, the new owner begins with the best of
-// them, and clients that ask for a missing message are told that it is gone. Nobody can be told
+// them, and clients that ask for a missing message get a notice that it is gone. Nobody can know
 // which stored values are missing, so an owner never begins with a replica whose storage is damaged
 // (Torn). While committed turns may be on torn replicas only, nobody owns the room (ReasonTorn).
 //
@@ -115,13 +115,13 @@
 // turn that a quorum of one of its replica sets may hold is also held by an owner that was
 // established under the present ring. Say that the old set has n members and a quorum of W, and
 // that t of its disks may be lost at once: n-W, or 1 if n is 2. Of the members, m did not report,
-// and l of these are lost for good; u reported under another life than the ring names. Then the
+// and l of these are permanently lost; u reported under another life than the ring names. Then the
 // ring may be retired when
 //
 //	W - m - min(u, t - l) >= 1
 //
 // for the reason given at readable. If l is more than t, some turns may be gone, and all members
-// that are not lost for good have to report.
+// that are not permanently lost have to report.
 //
 // A member reports after it has made the present ring durable, and after every room that has
 // anything on its disk, even if it is only a fence, was owned under that ring. (It may ignore

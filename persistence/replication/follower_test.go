@@ -17,7 +17,7 @@ func TestPromiseWaitsForTheDisk(t *testing.T) {
 		t.Fatalf("promises %v with %d writes under way", sends, writes)
 	}
 	if b.core.Idle() {
-		t.Error("quiet with a write under way")
+		t.Error("idle, although a write is pending")
 	}
 	promise := replication.Promise{Ballot: c, Life: 1, Accepted: 5, AcceptedRing: 1, Birth: 5, Turn: 2, Last: at(5, 2)}
 	sends, _ = b.do(replication.Durable{N: 1})

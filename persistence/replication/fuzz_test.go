@@ -14,7 +14,7 @@ func FuzzCore(f *testing.F) {
 	f.Add([]byte("\x01\x00\x05\x01\x01\x00\x02\x00\x05\x01\x01\x03\x09\x03\x05\x05\x05\x00\x06\x05\x09"))
 	f.Add([]byte{0, 1, 8, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 0, 0, 1, 1, 2, 2, 3, 3})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s := &speller{bytes: b}
+		s := &inputReader{bytes: b}
 		c := replication.New(replication.Options{Self: "a", Life: 1, Incarnation: 1, Window: 8, WindowBytes: 1 << 10, History: 2, StorageBytes: 256},
 			s.state())
 		sets := []replication.ReplicaSet{setOf(1, "a", "b", "c"), setOf(2, "a", "b"), setOf(3, "b", "a", "c")}
@@ -40,7 +40,7 @@ func FuzzCore(f *testing.F) {
 
 // state returns what a disk holds: only a fence, or also a room with a stored value, which may be
 // torn.
-func (s *speller) state() *persistence.State {
+func (s *inputReader) state() *persistence.State {
 	st := &persistence.State{Fence: persistence.Fence{Promised: s.small(), Ring: s.small()}, Damaged: s.small() == 1}
 	if s.small()%2 == 0 {
 		st.Storage = persistence.NewStorage([]persistence.Item{{Key: "k", Value: make([]byte, 8)}})
@@ -52,10 +52,10 @@ func (s *speller) state() *persistence.State {
 	return st
 }
 
-// speller makes inputs from bytes. Its numbers are small, so that they are often equal.
-type speller struct{ bytes []byte }
+// inputReader makes inputs from bytes. Its numbers are small, so that they are often equal.
+type inputReader struct{ bytes []byte }
 
-func (s *speller) small() uint64 {
+func (s *inputReader) small() uint64 {
 	if len(s.bytes) == 0 {
 		return 0
 	}
@@ -67,13 +67,13 @@ func (s *speller) small() uint64 {
 	return uint64(n % 16)
 }
 
-func (s *speller) ballot() replication.Ballot {
+func (s *inputReader) ballot() replication.Ballot {
 	return replication.Ballot{Epoch: s.small(), Holder: s.small() % 4, Ring: s.small(), StartRing: s.small()}
 }
 
-func (s *speller) position() persistence.Position { return at(s.small(), s.small()) }
+func (s *inputReader) position() persistence.Position { return at(s.small(), s.small()) }
 
-func (s *speller) records() []persistence.Record {
+func (s *inputReader) records() []persistence.Record {
 	var r []persistence.Record
 	for range s.small() % 5 {
 		r = append(r, persistence.Record{Position: s.position(), Data: make([]byte, s.small()%16)})
@@ -81,11 +81,11 @@ func (s *speller) records() []persistence.Record {
 	return r
 }
 
-func (s *speller) key() persistence.KeyEntry {
+func (s *inputReader) key() persistence.KeyEntry {
 	return persistence.KeyEntry{Slot: uint32(s.small()), Turn: s.small(), At: s.position(), Answer: make([]byte, s.small()%4)}
 }
 
-func (s *speller) keys() []persistence.KeyEntry {
+func (s *inputReader) keys() []persistence.KeyEntry {
 	var k []persistence.KeyEntry
 	for range s.small() % 3 {
 		k = append(k, s.key())
@@ -93,7 +93,7 @@ func (s *speller) keys() []persistence.KeyEntry {
 	return k
 }
 
-func (s *speller) items() []persistence.Item {
+func (s *inputReader) items() []persistence.Item {
 	var items []persistence.Item
 	for range s.small() % 3 {
 		items = append(items, persistence.Item{Key: s.text(), Value: make([]byte, 8*s.small()%128)})
@@ -101,9 +101,9 @@ func (s *speller) items() []persistence.Item {
 	return items
 }
 
-func (s *speller) text() string { return string(make([]byte, s.small()%3)) }
+func (s *inputReader) text() string { return string(make([]byte, s.small()%3)) }
 
-func (s *speller) turn() persistence.Turn {
+func (s *inputReader) turn() persistence.Turn {
 	t := persistence.Turn{Records: s.records()}
 	if s.small()%4 == 0 {
 		k := s.key()
@@ -121,11 +121,11 @@ func (s *speller) turn() persistence.Turn {
 	return t
 }
 
-func (s *speller) alarm() *persistence.Alarm {
+func (s *inputReader) alarm() *persistence.Alarm {
 	return &persistence.Alarm{At: int64(s.small()), Retry: uint32(s.small())}
 }
 
-func (s *speller) turns() []persistence.Turn {
+func (s *inputReader) turns() []persistence.Turn {
 	var turns []persistence.Turn
 	for range s.small() % 4 {
 		turns = append(turns, s.turn())
@@ -134,7 +134,7 @@ func (s *speller) turns() []persistence.Turn {
 }
 
 // log returns a snapshot, which is sometimes valid.
-func (s *speller) log() persistence.Snapshot {
+func (s *inputReader) log() persistence.Snapshot {
 	c := persistence.Snapshot{History: s.records(), Keys: s.keys()}
 	c.Turn, c.Uneven, c.Last, c.Alarm = s.small(), s.small()%2 == 0, s.position(), *s.alarm()
 	for range s.small() % 4 {
@@ -154,7 +154,7 @@ func (s *speller) log() persistence.Snapshot {
 	return c
 }
 
-func (s *speller) message() replication.Message {
+func (s *inputReader) message() replication.Message {
 	c := s.ballot()
 	switch s.small() % 12 {
 	case 0:
@@ -188,7 +188,7 @@ func (s *speller) message() replication.Message {
 	return m
 }
 
-func (s *speller) input(undurable int, sets []replication.ReplicaSet) replication.Input {
+func (s *inputReader) input(undurable int, sets []replication.ReplicaSet) replication.Input {
 	switch s.small() {
 	case 0:
 		return replication.Acquire{Now: s.small()}

@@ -13,7 +13,7 @@ import (
 // other one does not answer. The two nodes that report know nothing of the room. If their reports
 // were enough to retire the ring, nobody would ask the silent member, which has the last replica.
 func TestReportOfAnotherLifeRetiresNothing(t *testing.T) {
-	for _, f := range []flaw{sound, retireOnAmnesia} {
+	for _, f := range []flaw{sound, retireAfterDataLoss} {
 		s := newCluster(t, 3, 3)
 		s.flaw = f
 		s.net.cut[0][2], s.net.cut[1][2] = true, true // no message about the room reaches n2
@@ -36,10 +36,10 @@ func TestReportOfAnotherLifeRetiresNothing(t *testing.T) {
 		s.learnRings()
 		s.lastEvent()
 		s.nodes[1].step(0, replication.Acquire{Now: 50})
-		for s.err == nil && len(s.net.flying)+len(s.nodes[1].disk.pending)+len(s.nodes[2].disk.pending) > 0 {
+		for s.err == nil && len(s.net.inFlight)+len(s.nodes[1].disk.pending)+len(s.nodes[2].disk.pending) > 0 {
 			s.round()
 		}
-		if f == retireOnAmnesia && s.err == nil {
+		if f == retireAfterDataLoss && s.err == nil {
 			t.Error("the message was not lost: the flaw does no harm")
 		}
 		if f != sound {
@@ -68,9 +68,9 @@ func TestRemovable(t *testing.T) {
 		Snapshot: copyOf(d),
 	}})
 	if s.nodes[3].cores[0].Removable() {
-		t.Error("stray with a write under way")
+		t.Error("removable, although a write is pending")
 	}
-	s.settle()
+	s.runUntilIdle()
 	if !s.nodes[3].cores[0].Removable() || s.nodes[1].core(0).Removable() {
 		t.Error("only the replica of the node that is no member may be deleted")
 	}

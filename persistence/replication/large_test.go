@@ -51,7 +51,7 @@ func (s *slowLink) tick() {
 		s.under = nil
 		s.carried++
 		s.nodes[m.to].step(m.room, replication.Receive{From: nodeName(m.from), Message: m.message})
-		s.settle()
+		s.runUntilIdle()
 	}
 }
 
@@ -65,9 +65,9 @@ func TestLargeSnapshotIsSentOnce(t *testing.T) {
 	s.nodes[2].paused = true
 	for i := range 128 {
 		s.proposeTurn(0, put(fmt.Sprint(i), s.sized(128<<10)))
-		s.settle()
+		s.runUntilIdle()
 	}
-	s.net.flying = slices.DeleteFunc(s.net.flying, func(m simMessage) bool { return m.to == 2 })
+	s.net.inFlight = slices.DeleteFunc(s.net.inFlight, func(m simMessage) bool { return m.to == 2 })
 	core := s.nodes[0].cores[0]
 	s.ticks(200) // the member does not answer
 	if w := core.HistoryBytes(); w > 256<<10 {
@@ -86,7 +86,7 @@ func TestLargeSnapshotIsSentOnce(t *testing.T) {
 		s.tick()
 	}
 	if !core.CaughtUp() || s.carried != 1 || s.sent > 2 {
-		t.Fatalf("settled %v after %d snapshots, sent %d times", core.CaughtUp(), s.carried, s.sent)
+		t.Fatalf("caught up %v after %d snapshots, sent %d times", core.CaughtUp(), s.carried, s.sent)
 	}
 	if s.most < 7<<20 || s.most > 33<<20 {
 		t.Errorf("kept up to %d bytes in memory", s.most)
@@ -114,12 +114,12 @@ func TestMemoryForSlowMembersIsLimited(t *testing.T) {
 		s.tick()
 	}
 	if most := uint64(64<<10 + 4*(100<<10)); s.most > most {
-		t.Errorf("kept up to %d bytes, for a copy of 100 KiB", s.most)
+		t.Errorf("kept up to %d bytes, for a snapshot of 100 KiB", s.most)
 	}
 	s.lost = func(simMessage) bool { return false }
 	s.ticks(60)
 	if !s.nodes[0].cores[0].CaughtUp() {
-		t.Error("not settled")
+		t.Error("the members have not caught up")
 	}
 }
 

@@ -56,7 +56,7 @@ func TestHistoryOutlastsTurns(t *testing.T) {
 	for i := range 20 {
 		s.proposeTurn(0, put("k", s.sized(8+i)))
 	}
-	s.settle()
+	s.runUntilIdle()
 	s.rings.change([]simHolder{{node: 1, life: 2}, {node: 2, life: 3}})
 	s.learnRings()
 	s.acquire(1)
@@ -85,7 +85,7 @@ func TestCatchUpWithStorage(t *testing.T) {
 	s.proposeTurns(0, 30)
 	s.nodes[2].paused = true
 	s.proposeTurns(0, 30)
-	s.net.flying = nil
+	s.net.inFlight = nil
 	s.nodes[2].paused = false
 	s.rings.change([]simHolder{{node: 1, life: 2}, {node: 2, life: 3}, {node: 3, life: 4}})
 	s.learnRings()
@@ -109,7 +109,7 @@ func TestCatchUpWithStorage(t *testing.T) {
 	s.proposeTurns(1, 30)
 	s.ticks(60)
 	if !s.nodes[1].cores[0].CaughtUp() {
-		t.Error("not settled")
+		t.Error("the members have not caught up")
 	}
 	s.checkEqual()
 	if s.err != nil {

@@ -19,7 +19,7 @@ func TestNodeOnItsOwn(t *testing.T) {
 		t.Fatalf("%+v", e)
 	}
 	if c := s.nodes[0].cores[0]; !c.CaughtUp() || c.NeedsTicks() || c.Idle() {
-		t.Errorf("settled %v, busy %v, quiet %v", c.CaughtUp(), c.NeedsTicks(), c.Idle())
+		t.Errorf("caught up %v, needs ticks %v, idle %v", c.CaughtUp(), c.NeedsTicks(), c.Idle())
 	}
 	s.nodes[0].step(0, replication.Release{})
 	if c := s.nodes[0].cores[0]; c.CaughtUp() || !c.Idle() {
@@ -120,7 +120,7 @@ func TestGivesUpWithoutAQuorum(t *testing.T) {
 	}
 }
 
-func TestAllKilledTakesAll(t *testing.T) {
+func TestAllMustPromiseAfterAllCrashed(t *testing.T) {
 	s := newCluster(t, 3, 3)
 	s.acquire(0)
 	s.proposeTurns(0, 2)
@@ -152,7 +152,7 @@ func TestEpochGoesAboveWhatIsRefused(t *testing.T) {
 		t.Fatalf("epoch %d", o.Epoch)
 	}
 	s.nodes[2].step(0, replication.Receive{From: "n1", Message: replication.Prepare{Ballot: ballot(2000, 9, 1)}})
-	s.settle()
+	s.runUntilIdle()
 	s.proposeTurns(0, 1)
 	s.deposed(replication.ReasonFenced)
 }
@@ -216,13 +216,13 @@ func TestConfigure(t *testing.T) {
 	}
 }
 
-func TestConfigureStartsACandidateAnew(t *testing.T) {
+func TestConfigureRestartsACandidate(t *testing.T) {
 	s := newCluster(t, 4, 3)
 	s.nodes[1].paused, s.nodes[2].paused = true, true
 	s.acquire(0)
 	s.rings.change([]simHolder{{node: 0, life: 1}, {node: 3, life: 4}})
 	s.nodes[0].learn(1)
-	s.settle()
+	s.runUntilIdle()
 	s.nodes[1].paused = false
 	s.ticks(10)
 	s.owned()

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	maxAppendBytes    = 256 << 10 // of turns in one message; a single turn may be larger
-	maxUnackedTurns   = 1024      // turns sent to a member and not acknowledged
-	maxUnackedBytes   = 1 << 20   // size of these turns
-	timeoutsUntilAsks = 2         // after more timeouts, a member is only asked what it has
+	maxAppendBytes  = 256 << 10 // of turns in one message; a single turn may be larger
+	maxUnackedTurns = 1024      // turns sent to a member and not acknowledged
+	maxUnackedBytes = 1 << 20   // size of these turns
+	maxTimeouts     = 2         // after more timeouts, a member is only asked what it has
 )
 
 // phase says what the owner does with a member.
@@ -214,17 +214,17 @@ func (c *Core) neededAfter() uint64 {
 	return turn
 }
 
-// repeatToPeers sends again what members have not acknowledged in time. After several timeouts, it
+// resendToPeers sends again what members have not acknowledged in time. After several timeouts, it
 // only asks the member what it has, because that message is small. It also repeats the present
 // round of checks.
-func (c *Core) repeatToPeers() {
+func (c *Core) resendToPeers() {
 	o := c.owner
 	for i := range o.peers {
 		p := &o.peers[i]
 		if p.caughtUp(o.next) || !p.retry.expired(c.unackedBytes(p)) {
 			continue
 		}
-		if p.timeouts++; p.timeouts > timeoutsUntilAsks {
+		if p.timeouts++; p.timeouts > maxTimeouts {
 			p.phase, p.snapshot = asking, nil
 		}
 		p.sent = p.acked

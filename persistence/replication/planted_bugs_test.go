@@ -62,7 +62,7 @@ var plantedBugs = []plantedBug{{
 	old:      "c.candidate, c.owner = nil, o",
 	new:      "c.candidate, c.owner = nil, o; defer c.establish()",
 }, {
-	name:     "takes over the longest copy, whoever wrote it",
+	name:     "takes over the longest replica, whichever owner wrote it",
 	function: "Core.highest",
 	old:      "p.rank().compare(highest.rank())",
 	new:      "rank{turn: p.Turn}.compare(rank{turn: highest.Turn})",
@@ -72,7 +72,7 @@ var plantedBugs = []plantedBug{{
 	old:      "epoch = max(epoch, a.now, c.opts.Life)",
 	new:      "epoch = max(a.highest, 1)",
 }, {
-	name:     "sends only the newest turns to a copy that follows another order",
+	name:     "sends only the newest turns to a replica that follows another owner",
 	function: "Core.needsOnlyTurns",
 	old:      "!p.Damaged && p.AcceptedRing == start.ring && p.Accepted == start.epoch",
 	new:      "true",
@@ -104,7 +104,7 @@ var plantedBugs = []plantedBug{{
 	new:      "false",
 	rare:     true,
 }, {
-	name:     "keeps its storage when it takes a whole copy",
+	name:     "keeps its storage when it installs a snapshot",
 	function: "Core.install",
 	old:      "c.log = newLog(s, &c.opts)",
 	new:      "stored := c.log.storage; c.log = newLog(s, &c.opts); c.log.storage = stored",
@@ -166,7 +166,7 @@ func TestSimulatorFindsPlantedBugs(t *testing.T) {
 // TestSimulatorFindsRingsRetiredTooEarly checks that the simulator finds mistakes in the cluster
 // around the cores.
 func TestSimulatorFindsRingsRetiredTooEarly(t *testing.T) {
-	for name, f := range map[string]flaw{"before it is handed over": retireEarly, "on a forgetful report": retireOnAmnesia} {
+	for name, f := range map[string]flaw{"before it is handed over": retireEarly, "on the report of a node that lost data": retireAfterDataLoss} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(20_000) {
 				if w := simulate(seed, f, false, false); w.err != nil {

@@ -13,7 +13,7 @@ type Member struct {
 	// Life is the life of the node's store that the ring counts on. If the node answers under
 	// another life, it may have lost data.
 	Life uint64
-	Lost bool // the node is gone for good, and its disk counts as lost
+	Lost bool // the node is permanently gone, and its disk counts as lost
 }
 
 // ReplicaSet is the list of nodes that hold a room under one version of the ring. The first of them
@@ -153,7 +153,7 @@ func (c *Core) toRead(promises []nodePromise) []ReplicaSet {
 //   - Members that have not promised. There are m of them.
 //   - Members that have lost the turn. The u members that promised under another life, or with a
 //     damaged replica, may have lost it, but not all of them: at most t disks may be lost at once,
-//     which is n-W, or 1 if n is 2. Of these t, the l members that are lost for good and have not
+//     which is n-W, or 1 if n is 2. Of these t, the l members that are permanently lost and have not
 //     promised are already counted in m.
 //
 // At least one of the W members has to remain:
@@ -164,7 +164,7 @@ func (c *Core) toRead(promises []nodePromise) []ReplicaSet {
 // promised under another life can't help to commit on this set again, because its acknowledgements
 // do not count there.
 //
-// If l is more than t, some turns may be gone. Then all members that are not lost for good have to
+// If l is more than t, some turns may be gone. Then all members that are not permanently lost have to
 // promise.
 func readable(set ReplicaSet, promises []nodePromise) bool {
 	missing, lost, unsure := 0, 0, 0
@@ -203,8 +203,8 @@ func exclusive(set ReplicaSet, promises []nodePromise) bool {
 //
 // The best replica is the most up-to-date whole one. Damaged replicas count as lost, with one
 // exception: if more of them than may be lost at once are more up to date than every whole one, the
-// new owner begins with the best damaged one. Clients that ask for a missing message are told that
-// it is gone. Nobody could be told which stored values are missing, so a torn replica is never
+// new owner begins with the best damaged one. Clients that ask for a missing message get a notice that
+// it is gone. Nobody can know which stored values are missing, so a torn replica is never
 // used.
 func (c *Core) bestReplica(sets []ReplicaSet, promises []nodePromise) *nodePromise {
 	best := c.highest(promises, whole)

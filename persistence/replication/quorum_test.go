@@ -8,7 +8,7 @@ import (
 
 // TestReadable checks which answers are enough to read a replica set. Each letter stands for a
 // member: y has promised, n has not, o has promised under another life, d has promised with a
-// damaged replica, L is lost for good, and l is lost for good but has promised before.
+// damaged replica, L is permanently lost, and l is permanently lost but has promised before.
 func TestReadable(t *testing.T) {
 	for answers, want := range map[string]bool{
 		"y": true, "n": false, "o": true, "d": true, "L": true,

@@ -32,7 +32,7 @@ func (w *world) converge() {
 		w.step++
 		w.clock++
 		w.round()
-		if w.settleRings(round) && w.err == nil && w.finished(asked) {
+		if w.updateRings(round) && w.err == nil && w.finished(asked) {
 			w.checkEqual()
 			return
 		}
@@ -41,7 +41,7 @@ func (w *world) converge() {
 
 // round delivers all messages, makes all writes durable, and lets each node do its other work.
 func (w *world) round() {
-	for k := len(w.net.flying); k > 0 && len(w.net.flying) > 0; k-- {
+	for k := len(w.net.inFlight); k > 0 && len(w.net.inFlight) > 0; k-- {
 		m := w.net.take(0)
 		if to := w.nodes[m.to]; to.up {
 			to.step(m.room, replication.Receive{From: nodeName(m.from), Message: m.message})
@@ -66,9 +66,9 @@ func (w *world) round() {
 	}
 }
 
-// settleRings retires old versions of the ring, and adds all nodes that run. It returns true if
+// updateRings retires old versions of the ring, and adds all nodes that run. It returns true if
 // there was nothing left to do.
-func (w *world) settleRings(round int) bool {
+func (w *world) updateRings(round int) bool {
 	for _, n := range w.nodes {
 		if n.dead {
 			w.rings.giveUp(n.index)
@@ -114,7 +114,7 @@ func (w *world) finished(asked []uint64) bool {
 			done = done && own.committed+1 == own.next() && len(own.reads) == 0 && n.cores[room].CaughtUp() && !n.cores[room].NeedsTicks()
 		}
 	}
-	return done && len(w.net.flying) == 0
+	return done && len(w.net.inFlight) == 0
 }
 
 // checkEqual checks that the members of each replica set have equal replicas on their disks.

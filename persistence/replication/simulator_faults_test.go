@@ -109,10 +109,10 @@ func (t *scheduler) cut() {
 // its newest writes.
 func (t *scheduler) crashSender() {
 	w := t.w
-	if len(w.net.flying) == 0 {
+	if len(w.net.inFlight) == 0 {
 		return
 	}
-	m := w.net.flying[len(w.net.flying)-1]
+	m := w.net.inFlight[len(w.net.inFlight)-1]
 	if n := w.nodes[m.from]; n.up && w.rings.mayLose(n.index) {
 		w.rings.lose(n.index)
 		n.stop(false)
@@ -125,7 +125,7 @@ func (t *scheduler) crashSender() {
 // jumpClock sets the clock forward or back.
 func (t *scheduler) jumpClock() { t.w.clock = 1 + t.w.rng.Uint64N(2*t.w.clock+4) }
 
-// loseNode removes a node and its disk for good.
+// loseNode removes a node and its disk permanently.
 func (t *scheduler) loseNode() {
 	w := t.w
 	n := t.node()
@@ -137,7 +137,7 @@ func (t *scheduler) loseNode() {
 		n.stop(false)
 	}
 	n.dead = true
-	w.tracef("%s is gone for good", n.name)
+	w.tracef("%s is permanently gone", n.name)
 }
 
 // change publishes another version of the ring.
@@ -314,7 +314,7 @@ func (t *scheduler) loseDisk(n *simNode) {
 // deliverAll delivers all messages of a room and makes all writes durable, except at paused nodes.
 func (t *scheduler) deliverAll(room int) {
 	w := t.w
-	for i := len(w.net.flying); i > 0 && w.err == nil; i-- {
+	for i := len(w.net.inFlight); i > 0 && w.err == nil; i-- {
 		m := w.net.take(0)
 		to := w.nodes[m.to]
 		switch {

@@ -249,8 +249,8 @@ func (w *world) change(marked bool) *persistence.Change {
 	return c
 }
 
-// spoil changes a storage that an owner has got. The checks then show whether that changed anything
+// modify changes a storage that an owner has got. The checks then show whether that changed anything
 // else.
-func spoil(s *persistence.Storage) {
+func modify(s *persistence.Storage) {
 	s.Apply(&persistence.Change{Clear: true, Puts: []persistence.Item{{Key: "mine", Value: slices.Repeat([]byte{0xff}, 4)}}})
 }

@@ -111,7 +111,7 @@ func (n *simNode) event(room int, e replication.Event) {
 		sets := n.doc().sets[room]
 		*own = ownership{epoch: e.Epoch, committed: e.Snapshot.Turn, config: sets[len(sets)-1]}
 		n.w.checkOwned(n, room, e)
-		spoil(e.Snapshot.Storage)
+		modify(e.Snapshot.Storage)
 	case replication.Committed:
 		n.w.checkCommitted(n, room, e)
 		own.committed = e.Turn
@@ -324,13 +324,13 @@ type simMessage struct {
 	message  replication.Message
 }
 
-// maxFlying is how many messages can be on their way. If there are more, the oldest are lost.
-const maxFlying = 256
+// maxInFlight is how many messages can be on their way. If there are more, the oldest are lost.
+const maxInFlight = 256
 
 // simNet is the network. It has the messages that are on their way.
 type simNet struct {
-	flying []simMessage
-	cut    [][]bool // if cut[a][b], no message gets from a to b
+	inFlight []simMessage
+	cut      [][]bool // if cut[a][b], no message gets from a to b
 }
 
 func newSimNet(n int) *simNet {
@@ -342,16 +342,16 @@ func newSimNet(n int) *simNet {
 }
 
 func (net *simNet) send(m simMessage) {
-	if len(net.flying) == maxFlying {
-		net.flying = append(net.flying[:0], net.flying[1:]...)
+	if len(net.inFlight) == maxInFlight {
+		net.inFlight = append(net.inFlight[:0], net.inFlight[1:]...)
 	}
-	net.flying = append(net.flying, m)
+	net.inFlight = append(net.inFlight, m)
 }
 
 // take removes a message.
 func (net *simNet) take(i int) simMessage {
-	m := net.flying[i]
-	net.flying = append(net.flying[:i], net.flying[i+1:]...)
+	m := net.inFlight[i]
+	net.inFlight = append(net.inFlight[:i], net.inFlight[i+1:]...)
 	return m
 }
 

@@ -216,7 +216,7 @@ func (s *simRings) handedOver(old, now *ring) bool {
 			if h.lost {
 				lost++
 			}
-		case r.life != h.life && s.w.flaw != retireOnAmnesia:
+		case r.life != h.life && s.w.flaw != retireAfterDataLoss:
 			unsure++
 		}
 	}

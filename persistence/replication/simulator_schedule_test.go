@@ -85,7 +85,7 @@ func (t *scheduler) awake() *simNode {
 // to a node that is down are lost.
 func (t *scheduler) deliver() {
 	w := t.w
-	n := len(w.net.flying)
+	n := len(w.net.inFlight)
 	if n == 0 {
 		return
 	}
@@ -93,7 +93,7 @@ func (t *scheduler) deliver() {
 		n = min(n, 6)
 	}
 	i := w.rng.IntN(n)
-	if w.nodes[w.net.flying[i].to].paused {
+	if w.nodes[w.net.inFlight[i].to].paused {
 		return
 	}
 	m := w.net.take(i)
@@ -104,14 +104,14 @@ func (t *scheduler) deliver() {
 
 func (t *scheduler) repeat() {
 	net := t.w.net
-	if n := len(net.flying); n > 0 {
-		net.send(net.flying[t.w.rng.IntN(n)])
+	if n := len(net.inFlight); n > 0 {
+		net.send(net.inFlight[t.w.rng.IntN(n)])
 	}
 }
 
 func (t *scheduler) drop() {
 	net := t.w.net
-	if n := len(net.flying); n > 0 {
+	if n := len(net.inFlight); n > 0 {
 		net.take(t.w.rng.IntN(n))
 	}
 }

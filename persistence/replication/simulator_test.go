@@ -16,9 +16,9 @@ import (
 type flaw uint8
 
 const (
-	sound           flaw = iota
-	retireEarly          // retires rings before their rooms were handed over
-	retireOnAmnesia      // accepts the report of a node that may have lost its rooms
+	sound               flaw = iota
+	retireEarly              // retires rings before their rooms were handed over
+	retireAfterDataLoss      // accepts the report of a node that may have lost its rooms
 )
 
 // world is a whole cluster in one goroutine: disks, network, rings, clients and faults. The same

@@ -4,14 +4,14 @@ import "github.com/parlor-sse/parlor/persistence"
 
 const (
 	firstTimeout = 5  // ticks without an answer before a message is sent again
-	lastTimeout  = 50 // the longest timeout, in ticks
+	maxTimeout   = 50 // the longest timeout, in ticks
 
 	// bytesPerTick is the lowest speed that is expected for snapshots and turns. A message that
 	// takes longer is sent again.
 	bytesPerTick = 256 << 10
 )
 
-// retryTimer says when to send a message again. The timeout doubles each time, up to lastTimeout.
+// retryTimer says when to send a message again. The timeout doubles each time, up to maxTimeout.
 type retryTimer struct{ ticks, timeout int }
 
 // reset starts again with the first timeout, after an answer.
@@ -22,7 +22,7 @@ func (t *retryTimer) expired(bytes uint64) bool {
 	if t.ticks++; t.ticks < t.timeout+ticksFor(bytes) {
 		return false
 	}
-	t.ticks, t.timeout = 0, min(2*t.timeout, lastTimeout)
+	t.ticks, t.timeout = 0, min(2*t.timeout, maxTimeout)
 	return true
 }
 
@@ -41,20 +41,20 @@ func (c *Core) tick(now uint64) {
 	switch {
 	case c.candidate != nil:
 		c.candidate.now = now
-		if c.mayGoOn(&c.candidate.attempt) {
-			c.repeatRequests()
+		if c.countTick(&c.candidate.attempt) {
+			c.resendRequests()
 		}
 	case c.owner != nil:
 		c.owner.now = now
-		if c.owner.established || c.mayGoOn(&c.owner.attempt) {
-			c.repeatToPeers()
+		if c.owner.established || c.countTick(&c.owner.attempt) {
+			c.resendToPeers()
 		}
 	}
 }
 
-// mayGoOn counts a tick of an attempt. If the attempt has taken too many ticks, mayGoOn ends it and
-// returns false.
-func (c *Core) mayGoOn(a *attempt) bool {
+// countTick counts a tick of an attempt. If the attempt has taken too many ticks, countTick ends it
+// and returns false.
+func (c *Core) countTick(a *attempt) bool {
 	if a.ticks++; a.ticks <= maxTicks+a.extraTicks {
 		return true
 	}

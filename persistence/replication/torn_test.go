@@ -49,7 +49,7 @@ func TestTornReplicaGivesNothing(t *testing.T) {
 
 			whole := persistence.Snapshot{Head: stored(6), Storage: items()}
 			if _, writes := b.do(replication.Receive{From: "a", Message: replication.Transfer{Accepted: 5, AcceptedRing: 1, Snapshot: whole}}); writes > 0 {
-				t.Error("takes a copy that holds less than it did")
+				t.Error("accepts a snapshot that holds less than it did")
 			}
 			b.wantAnswer(b.receive(replication.Sync{Ballot: c, Birth: 5, Snapshot: whole}), replication.Ack{Ballot: c, Life: 1, Turn: 6})
 			sends := b.receive(replication.Fetch{Ballot: c})
@@ -109,7 +109,7 @@ func electionCases() map[string]electionCase {
 	}
 }
 
-func TestTornIsNotTakenForEmpty(t *testing.T) {
+func TestTornDoesNotCountAsEmpty(t *testing.T) {
 	for name, tt := range electionCases() {
 		t.Run(name, func(t *testing.T) {
 			var names []string
@@ -205,7 +205,7 @@ func TestDamageBetweenPromiseAndFetch(t *testing.T) {
 			}
 			d.receive("b", damage(&p, &f))
 			if len(d.sends)+len(d.events) > 0 {
-				t.Fatalf("goes on with one whole copy of three: %+v", d.sends)
+				t.Fatalf("goes on with one whole replica of three: %+v", d.sends)
 			}
 			less := replication.Promise{Ballot: d.ballot, Life: 1, Accepted: 5, AcceptedRing: 1, Birth: 5, Turn: 1, Last: at(5, 1)}
 			d.receive("c", less)
