@@ -1,10 +1,12 @@
 package remoting
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"strconv"
 	"time"
@@ -64,18 +66,11 @@ func DefaultConfig() Config {
 // withDefaults fills in zero values.
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
-	if c.MaxMessage == 0 {
-		c.MaxMessage = d.MaxMessage
-	}
-	if c.MaxQueue == 0 {
-		c.MaxQueue = d.MaxQueue
-	}
-	if c.DialTimeout == 0 {
-		c.DialTimeout = d.DialTimeout
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.MaxMessage = cmp.Or(c.MaxMessage, d.MaxMessage)
+	c.MaxQueue = cmp.Or(c.MaxQueue, d.MaxQueue)
+	c.MaxWaiting = min(cmp.Or(c.MaxWaiting, math.MaxInt), max(0, c.MaxMessage/4))
+	c.DialTimeout = cmp.Or(c.DialTimeout, d.DialTimeout)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c
 }
 
@@ -83,36 +78,36 @@ func (c Config) withDefaults() Config {
 func (c Config) Validate() error {
 	c = c.withDefaults()
 	var all []error
-	complain := func(format string, args ...any) { all = append(all, fmt.Errorf(format, args...)) }
+	invalid := func(format string, args ...any) { all = append(all, fmt.Errorf(format, args...)) }
 	if _, _, err := splitAddress(c.Bind); err != nil {
-		complain("bind: %w", err)
+		invalid("bind: %w", err)
 	}
 	if host, _, err := splitAddress(c.Advertise); c.Advertise != "" && (err != nil || host == "") {
-		complain("advertise: %q must be a host:port that other nodes can reach", c.Advertise)
+		invalid("advertise: %q must be a host:port that other nodes can reach", c.Advertise)
 	}
 	if host, _, err := splitAddress(c.Bind); c.Advertise == "" && err == nil && wildcard(host) {
-		complain("advertise: it is required, because other nodes can't reach %q", c.Bind)
+		invalid("advertise: it is required, because other nodes can't reach %q", c.Bind)
 	}
 	switch {
 	case (c.Server == nil) != (c.Client == nil):
-		complain("TLS: Server and Client must both be set, or neither")
+		invalid("TLS: Server and Client must both be set, or neither")
 	case c.Server != nil && !requiresCertificates(c.Server):
-		complain("TLS: Server must require and verify certificates")
+		invalid("TLS: Server must require and verify certificates")
 	}
 	if c.Address == nil || c.Node == nil {
-		complain("nodes: Address and Node are required")
+		invalid("nodes: Address and Node are required")
 	}
 	if c.MaxMessage < 1<<20 || c.MaxMessage > 1<<30 {
-		complain("message of at most %d bytes: must be 1 MiB to 1 GiB", c.MaxMessage)
+		invalid("message of at most %d bytes: must be 1 MiB to 1 GiB", c.MaxMessage)
 	}
 	if c.MaxQueue < 1 || c.MaxQueue > 1<<20 {
-		complain("queue of %d messages: must be 1 to %d", c.MaxQueue, 1<<20)
+		invalid("queue of %d messages: must be 1 to %d", c.MaxQueue, 1<<20)
 	}
 	if c.MaxWaiting < 0 {
-		complain("queue of %d bytes: must not be negative", c.MaxWaiting)
+		invalid("queue of %d bytes: must not be negative", c.MaxWaiting)
 	}
 	if c.DialTimeout < 10*time.Millisecond || c.DialTimeout > time.Minute {
-		complain("dial timeout of %v: must be 10 ms to 1 min", c.DialTimeout)
+		invalid("dial timeout of %v: must be 10 ms to 1 min", c.DialTimeout)
 	}
 	return errors.Join(all...)
 }
@@ -140,13 +135,4 @@ func splitAddress(address string) (host string, port int, err error) {
 func wildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
-}
-
-// maxWaiting returns the maximum size of all queues for a node, in bytes.
-func (c *Config) maxWaiting() int {
-	limit := c.MaxMessage / 4
-	if c.MaxWaiting == 0 {
-		return limit
-	}
-	return min(c.MaxWaiting, limit)
 }

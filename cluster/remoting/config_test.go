@@ -12,10 +12,10 @@ import (
 func TestConfig(t *testing.T) {
 	client := func(string) *tls.Config { return nil }
 	somewhere := func(string) (string, bool) { return "", false }
-	demanding := &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}
+	verifying := &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert}
 	for _, c := range []struct {
 		change func(*remoting.Config)
-		want   string // part of the complaint; empty for none
+		want   string // part of the error; empty for none
 	}{
 		{func(*remoting.Config) {}, ""},
 		{func(c *remoting.Config) {
@@ -24,7 +24,7 @@ func TestConfig(t *testing.T) {
 		{func(c *remoting.Config) { c.Bind = "[::1]:0" }, ""},
 		{func(c *remoting.Config) { c.Bind, c.Advertise = "0.0.0.0:9000", "example.org:9000" }, ""},
 		{func(c *remoting.Config) { c.Bind, c.Advertise = ":0", "10.0.0.1:0" }, ""},
-		{func(c *remoting.Config) { c.Server, c.Client = demanding, client }, ""},
+		{func(c *remoting.Config) { c.Server, c.Client = verifying, client }, ""},
 		{func(c *remoting.Config) { c.Bind = "" }, "bind"},
 		{func(c *remoting.Config) { c.Bind = "127.0.0.1" }, "bind"},
 		{func(c *remoting.Config) { c.Bind = "127.0.0.1:http" }, "bind"},
@@ -34,7 +34,7 @@ func TestConfig(t *testing.T) {
 		{func(c *remoting.Config) { c.Bind = "[::]:9000" }, "advertise"},
 		{func(c *remoting.Config) { c.Advertise = "example.org" }, "advertise"},
 		{func(c *remoting.Config) { c.Advertise = ":9000" }, "advertise"},
-		{func(c *remoting.Config) { c.Server = demanding }, "TLS"},
+		{func(c *remoting.Config) { c.Server = verifying }, "TLS"},
 		{func(c *remoting.Config) { c.Client = client }, "TLS"},
 		{func(c *remoting.Config) { c.Address = nil }, "nodes"},
 		{func(c *remoting.Config) { c.Node = nil }, "nodes"},
@@ -54,7 +54,7 @@ func TestConfig(t *testing.T) {
 		c.change(&cfg)
 		err := cfg.Validate()
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.HasPrefix(err.Error(), c.want)) {
-			t.Errorf("%+v: %v, want a complaint about %q", cfg, err, c.want)
+			t.Errorf("%+v: %v, want an error about %q", cfg, err, c.want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package remoting
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,18 +27,18 @@ func (r *Remote) open(s *Stream) {
 	conn, err := r.connect(s)
 	if err != nil {
 		r.metrics.failed.Inc()
-		r.log.Debug("could not reach a node", "peer", s.place.node, "service", s.place.service, "err", err)
+		r.log.Debug("could not reach a node", "peer", s.key.node, "service", s.key.service, "err", err)
 		return
 	}
 	err = s.run(conn)
 	r.metrics.brokenOut.Inc()
-	r.log.Debug("stream to another node ended", "peer", s.place.node, "service", s.place.service, "err", err)
+	r.log.Debug("stream to another node ended", "peer", s.key.node, "service", s.key.service, "err", err)
 }
 
 // connect opens the connection of a stream, after a pause if the last attempt failed.
 func (r *Remote) connect(s *Stream) (net.Conn, error) {
-	p := r.peer(s.place.node)
-	if !r.pause(s.ctx, p.pauseBefore()) {
+	p := r.peer(s.key.node)
+	if !sleep(s.ctx, p.pauseBefore()) {
 		return nil, context.Cause(s.ctx)
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, r.cfg.DialTimeout)
@@ -49,21 +50,16 @@ func (r *Remote) connect(s *Stream) (net.Conn, error) {
 
 // tryConnect opens a connection for a stream, directly or through a relay.
 func (r *Remote) tryConnect(ctx context.Context, s *Stream) (net.Conn, error) {
-	if s.via == "" {
-		conn, err := r.dial(ctx, s.place.node)
-		if err != nil {
-			return nil, err
-		}
-		return r.greet(ctx, conn, s.place.node, greeting{Service: s.place.service})
-	}
-	conn, err := r.dial(ctx, s.via)
+	conn, err := r.dial(ctx, cmp.Or(s.via, s.key.node))
 	if err != nil {
 		return nil, err
 	}
-	if conn, err = r.greet(ctx, conn, s.via, greeting{Service: relayService, To: s.place.node}); err != nil {
-		return nil, fmt.Errorf("relay %s: %w", s.via, err)
+	if s.via != "" {
+		if conn, err = r.greet(ctx, conn, s.via, greeting{Service: relayService, To: s.key.node}); err != nil {
+			return nil, fmt.Errorf("relay %s: %w", s.via, err)
+		}
 	}
-	return r.greet(ctx, conn, s.place.node, greeting{Service: s.place.service, Via: s.via})
+	return r.greet(ctx, conn, s.key.node, greeting{Service: s.key.service, Via: s.via})
 }
 
 func (r *Remote) dial(ctx context.Context, node string) (net.Conn, error) {
@@ -79,7 +75,7 @@ func (r *Remote) dial(ctx context.Context, node string) (net.Conn, error) {
 // after an error.
 func (r *Remote) greet(ctx context.Context, conn net.Conn, node string, g greeting) (net.Conn, error) {
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	secure, err := r.secureTo(ctx, conn, node)
+	secure, err := r.clientTLS(ctx, conn, node)
 	if err == nil {
 		g.Address = r.address
 		err = greet(secure, g)
@@ -94,8 +90,8 @@ func (r *Remote) greet(ctx context.Context, conn net.Conn, node string, g greeti
 	return secure, nil
 }
 
-// maxGreeted is the maximum number of connections that wait for their greeting.
-const maxGreeted = 256
+// maxHandshakes is the maximum number of connections whose handshake is not finished.
+const maxHandshakes = 256
 
 // acceptPause is the pause after a connection could not be accepted, usually because there are too
 // many open files.
@@ -109,7 +105,7 @@ type refused struct {
 
 // listen accepts connections until Close.
 func (r *Remote) listen() {
-	greeted := make(chan struct{}, maxGreeted)
+	handshakes := make(chan struct{}, maxHandshakes)
 	for {
 		conn, err := r.listener.Accept()
 		if err != nil {
@@ -117,30 +113,30 @@ func (r *Remote) listen() {
 				return
 			}
 			r.log.Warn("could not accept a connection of another node", "err", err)
-			r.pause(r.ctx, acceptPause)
+			sleep(r.ctx, acceptPause)
 			continue
 		}
 		select {
-		case greeted <- struct{}{}:
-			r.run(func() { r.serve(conn, func() { <-greeted }) })
+		case handshakes <- struct{}{}:
+			r.run(func() { r.serve(conn, func() { <-handshakes }) })
 		default:
-			r.metrics.refuse(refusedCrowded)
+			r.metrics.refuse(refusedTooMany)
 			_ = conn.Close()
 		}
 	}
 }
 
 // serve answers the greeting of a connection, and runs its stream.
-func (r *Remote) serve(conn net.Conn, greeted func()) {
+func (r *Remote) serve(conn net.Conn, handshakeDone func()) {
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	secure, node, g, err := r.welcome(ctx, conn)
+	secure, node, g, err := r.answerGreeting(ctx, conn)
 	if err == nil && !stop() {
 		err = context.Cause(ctx)
 	}
-	greeted()
+	handshakeDone()
 	if err != nil {
 		r.refuse(conn, node, err)
 		return
@@ -152,9 +148,9 @@ func (r *Remote) serve(conn net.Conn, greeted func()) {
 	r.runAccepted(secure, node, g)
 }
 
-// welcome reads and answers the greeting of a connection.
-func (r *Remote) welcome(ctx context.Context, conn net.Conn) (secure net.Conn, node string, g greeting, err error) {
-	secure, certified, err := r.secureFrom(ctx, conn)
+// answerGreeting reads and answers the greeting of a connection.
+func (r *Remote) answerGreeting(ctx context.Context, conn net.Conn) (secure net.Conn, node string, g greeting, err error) {
+	secure, certified, err := r.serverTLS(ctx, conn)
 	if err != nil {
 		return nil, "", g, err
 	}
@@ -162,7 +158,7 @@ func (r *Remote) welcome(ctx context.Context, conn net.Conn) (secure net.Conn, n
 		return nil, certified, g, refused{refusedMalformed, err}
 	}
 	common, err := r.check(certified, &g)
-	answer := welcome{Version: common}
+	answer := greetingAnswer{Version: common}
 	if err != nil {
 		answer.Error = err.Error()
 	}
@@ -216,7 +212,7 @@ func (r *Remote) refuse(conn net.Conn, node string, err error) {
 
 // runAccepted runs a stream that another node has opened.
 func (r *Remote) runAccepted(conn net.Conn, node string, g greeting) {
-	s := r.accept(place{node, g.Service}, g.Via)
+	s := r.accept(streamKey{node, g.Service}, g.Via)
 	if s == nil {
 		return
 	}
@@ -260,7 +256,7 @@ func (r *Remote) peer(node string) *peer {
 	defer r.peersMu.Unlock()
 	p := r.peers[node]
 	if p == nil {
-		p = &peer{quota: quota{limit: int64(r.cfg.maxWaiting())}}
+		p = &peer{quota: quota{limit: int64(r.cfg.MaxWaiting)}}
 		r.peers[node] = p
 	}
 	return p

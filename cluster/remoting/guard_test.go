@@ -31,7 +31,7 @@ func TestGreetingsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if answer := say(t, conn, c.greeting); !strings.Contains(answer, c.answer) || c.answer == "" && answer != "" {
+		if answer := exchange(t, conn, c.greeting); !strings.Contains(answer, c.answer) || c.answer == "" && answer != "" {
 			t.Errorf("%.80s: answered %q, want %q", c.greeting, answer, c.answer)
 		}
 		n.wantCount("refused_total", c.reason, before+1)
@@ -84,7 +84,7 @@ func TestCertificates(t *testing.T) {
 		"plain text":          {nil, "127.0.0.1:9", "handshake"},
 		"no certificate":      {&tls.Config{InsecureSkipVerify: true}, "127.0.0.1:9", "handshake"},
 		"TLS 1.2":             {old(ca.identity("b").Client("n")), "127.0.0.1:9", "handshake"},
-		"foreign certificate": {blind(foreign.identity("b").Client("")), "127.0.0.1:9", "handshake"},
+		"foreign certificate": {acceptAny(foreign.identity("b").Client("")), "127.0.0.1:9", "handshake"},
 		"banned node":         {ca.identity("banned").Client("n"), "127.0.0.1:9", "certificate"},
 		"another's address":   {ca.identity("b").Client("n"), "127.0.0.1:10", "address"},
 		"nobody's address":    {ca.identity("b").Client("n"), "127.0.0.1:11", "address"},
@@ -97,7 +97,7 @@ func TestCertificates(t *testing.T) {
 		if c.client != nil {
 			conn = tls.Client(conn, c.client)
 		}
-		if answer := say(t, conn, `{"version":3,"oldest":3,"address":"`+c.address+`","service":"inbox"}`); strings.HasPrefix(answer, `{"version"`) {
+		if answer := exchange(t, conn, `{"version":3,"oldest":3,"address":"`+c.address+`","service":"inbox"}`); strings.HasPrefix(answer, `{"version"`) {
 			t.Errorf("%s: let in", what)
 		}
 		n.wantCount("refused_total", c.reason, before+1)
@@ -105,16 +105,16 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-// blind returns settings that accept every certificate.
-func blind(c *tls.Config) *tls.Config { c.VerifyConnection = nil; return c }
+// acceptAny returns settings that accept every certificate.
+func acceptAny(c *tls.Config) *tls.Config { c.VerifyConnection = nil; return c }
 
 func old(c *tls.Config) *tls.Config {
 	c.MinVersion, c.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 	return c
 }
 
-// TestOnlyTheRightNodeIsTalkedTo connects to an address that now belongs to another node.
-func TestOnlyTheRightNodeIsTalkedTo(t *testing.T) {
+// TestWrongNodeGetsNothing connects to an address that now belongs to another node.
+func TestWrongNodeGetsNothing(t *testing.T) {
 	d, ca := newDirectory(), newAuthority(t)
 	a, b := d.open(t, "a", ca.secure(d, "a")), d.open(t, "b", ca.secure(d, "b"))
 	d.put("c", b.remote.Address())

@@ -32,8 +32,8 @@ type greeting struct {
 	To      string `json:"to,omitempty"`  // for the service "relay": the node to connect to
 }
 
-// welcome is the answer to a greeting.
-type welcome struct {
+// greetingAnswer is the answer to a greeting.
+type greetingAnswer struct {
 	Version int    `json:"version,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
@@ -44,7 +44,7 @@ func greet(conn net.Conn, g greeting) error {
 	if err := writeJSON(conn, g); err != nil {
 		return err
 	}
-	var w welcome
+	var w greetingAnswer
 	if err := readJSON(conn, &w); err != nil {
 		return err
 	}
@@ -92,13 +92,13 @@ func readJSON(r io.Reader, v any) error {
 	return nil
 }
 
-// secureTo starts TLS on a connection to a node, and checks its certificate. Without certificates
+// clientTLS starts TLS on a connection to a node, and checks its certificate. Without certificates
 // it does nothing.
-func (r *Remote) secureTo(ctx context.Context, conn net.Conn, node string) (net.Conn, error) {
+func (r *Remote) clientTLS(ctx context.Context, conn net.Conn, node string) (net.Conn, error) {
 	if r.cfg.Client == nil {
 		return conn, nil
 	}
-	secure := tls.Client(conn, only13(r.cfg.Client(node)))
+	secure := tls.Client(conn, onlyTLS13(r.cfg.Client(node)))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
@@ -108,13 +108,13 @@ func (r *Remote) secureTo(ctx context.Context, conn net.Conn, node string) (net.
 	return secure, nil
 }
 
-// secureFrom starts TLS on a connection from another node, and returns the node's name. Without
+// serverTLS starts TLS on a connection from another node, and returns the node's name. Without
 // certificates it does nothing.
-func (r *Remote) secureFrom(ctx context.Context, conn net.Conn) (secured net.Conn, name string, err error) {
+func (r *Remote) serverTLS(ctx context.Context, conn net.Conn) (secured net.Conn, name string, err error) {
 	if r.cfg.Server == nil {
 		return conn, "", nil
 	}
-	secure := tls.Server(conn, only13(r.cfg.Server))
+	secure := tls.Server(conn, onlyTLS13(r.cfg.Server))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, "", refused{refusedHandshake, err}
 	}
@@ -128,8 +128,8 @@ func (r *Remote) secureFrom(ctx context.Context, conn net.Conn) (secured net.Con
 	return secure, name, nil
 }
 
-// only13 returns the settings for TLS 1.3 only.
-func only13(c *tls.Config) *tls.Config {
+// onlyTLS13 returns the settings for TLS 1.3 only.
+func onlyTLS13(c *tls.Config) *tls.Config {
 	c = c.Clone()
 	c.MinVersion, c.MaxVersion = tls.VersionTLS13, tls.VersionTLS13
 	return c

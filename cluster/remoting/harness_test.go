@@ -29,7 +29,7 @@ func receive[T any](t testing.TB, what string, from <-chan T) T {
 	case v := <-from:
 		return v
 	case <-time.After(timeout):
-		t.Fatalf("waited in vain: %s", what)
+		t.Fatalf("timed out: %s", what)
 		panic("unreachable")
 	}
 }
@@ -80,7 +80,7 @@ type node struct {
 	name     string
 	remote   *remoting.Remote
 	registry *prometheus.Registry
-	got      chan remoting.Message // what came, but for what the node itself echoed
+	got      chan remoting.Message // received messages, except those that the node echoed
 	ended    chan *remoting.Stream // streams that ended
 	over     chan struct{}         // closed with the test
 }

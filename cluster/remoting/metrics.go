@@ -14,7 +14,7 @@ const (
 	refusedMalformed   = "malformed"   // it does not start with a greeting
 	refusedVersion     = "version"     // the nodes have no common version of the protocol
 	refusedTarget      = "target"      // the service, or the node for a relay, is unknown
-	refusedCrowded     = "crowded"     // too many new connections
+	refusedTooMany     = "crowded"     // too many new connections
 	refusedPanic       = "panic"       // a message caused a panic
 )
 
@@ -52,7 +52,7 @@ func newMetrics(r prometheus.Registerer, waiting func() (messages, bytes int)) (
 		brokenIn:      broken.WithLabelValues("in"),
 		failed:        set.Counter("dials_failed_total", "Failed attempts to reach another node."),
 		relayed:       set.Counter("messages_relayed_total", "Chunks of data relayed between two other nodes that can't reach each other."),
-		deadLetters:   set.Counter("dead_letters_total", "Received messages without a use, for example late answers."),
+		deadLetters:   set.Counter("dead_letters_total", "Received messages that nobody needed, for example late answers."),
 	}
 	set.Gauge("queue_messages", "Messages in the queues for other nodes.", func() float64 { n, _ := waiting(); return float64(n) })
 	set.Gauge("queue_bytes", "Bytes in the queues for other nodes.", func() float64 { _, n := waiting(); return float64(n) })

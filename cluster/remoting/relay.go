@@ -30,7 +30,7 @@ func (r *Remote) Relay(relays map[string]string) {
 }
 
 // viaLocked returns the relay for a stream, or "".
-func (r *Remote) viaLocked(p place) string {
+func (r *Remote) viaLocked(p streamKey) string {
 	if r.services[p.service].Direct {
 		return ""
 	}

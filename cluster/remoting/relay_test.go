@@ -30,22 +30,22 @@ func TestRelay(t *testing.T) {
 				t.Errorf("b got %q", (<-b.got).Payload)
 			}
 
-			// Streams that go by way of b outlive a silence between a and c.
+			// Streams through b stay open when a and c do not reach each other.
 			c.remote.Reset("a")
 			before := b.counted("messages_relayed_total", "")
 			a.reaches("c", "the same stream")
 			if n := b.counted("messages_relayed_total", ""); n == before {
-				t.Error("b did not pass it on")
+				t.Error("b did not relay it")
 			}
 
-			// Some services go straight all the same.
+			// Direct services do not use the relay.
 			before = b.counted("messages_relayed_total", "")
 			a.send("c", "direct", "hello")
 			if m := receive(t, "a message on a direct stream", c.got); string(m.Payload) != "hello" {
 				t.Errorf("got %q", m.Payload)
 			}
 			if n := b.counted("messages_relayed_total", ""); n != before {
-				t.Error("it went by way of b")
+				t.Error("b relayed it")
 			}
 
 			a.remote.Relay(nil)

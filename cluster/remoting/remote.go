@@ -1,7 +1,7 @@
 // Package remoting connects the nodes of a cluster with streams.
 //
 // A stream sends messages between two nodes, in both directions and in order. Each stream belongs to
-// a Service, so that large copies do not delay urgent messages. It has its own TCP connection, with
+// a Service, so that snapshots do not delay urgent messages. It has its own TCP connection, with
 // TLS 1.3 if the node has certificates.
 //
 // Either all messages arrive, or the stream ends and both nodes get a call of Receiver.Ended, so
@@ -54,10 +54,10 @@ type Remote struct {
 	mu sync.RWMutex
 	// Guarded by mu.
 	closed   bool
-	relays   map[string]string // from node to relay
-	opened   map[place]*Stream // opened by this node
-	accepted map[place]*Stream // opened by other nodes
-	running  sync.WaitGroup    // only grows while closed is false
+	relays   map[string]string     // from node to relay
+	opened   map[streamKey]*Stream // opened by this node
+	accepted map[streamKey]*Stream // opened by other nodes
+	running  sync.WaitGroup        // only grows while closed is false
 }
 
 // Open opens the port for other nodes. They are only served after Serve.
@@ -67,7 +67,7 @@ func Open(cfg Config, services map[string]Service) (*Remote, error) {
 	}
 	r := &Remote{
 		cfg: cfg.withDefaults(), services: services, large: make(chan struct{}, largeAtOnce),
-		peers: make(map[string]*peer), opened: make(map[place]*Stream), accepted: make(map[place]*Stream),
+		peers: make(map[string]*peer), opened: make(map[streamKey]*Stream), accepted: make(map[streamKey]*Stream),
 	}
 	r.log = r.cfg.Logger.With("component", "remote")
 	r.ctx, r.cancel = context.WithCancel(context.Background())
@@ -109,7 +109,7 @@ func (r *Remote) Address() string { return r.address }
 // use it at once. It returns an ended stream until shortly before the call of Receiver.Ended, so
 // two streams never overlap. After Close, all streams have ended.
 func (r *Remote) To(node, service string) *Stream {
-	p := place{node, service}
+	p := streamKey{node, service}
 	r.mu.RLock()
 	s := r.opened[p]
 	r.mu.RUnlock()
@@ -133,7 +133,7 @@ func (r *Remote) To(node, service string) *Stream {
 
 // accept returns a new stream that another node has opened, or nil after Close. A node has only one
 // stream to each service, so an older one is over, even if this node has not noticed it.
-func (r *Remote) accept(p place, via string) *Stream {
+func (r *Remote) accept(p streamKey, via string) *Stream {
 	for {
 		r.mu.Lock()
 		old := r.accepted[p]
@@ -167,20 +167,20 @@ func (r *Remote) finish(s *Stream) {
 	r.forget(r.accepted, s)
 }
 
-func (r *Remote) forget(from map[place]*Stream, s *Stream) {
+func (r *Remote) forget(from map[streamKey]*Stream, s *Stream) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(from, s.place)
+	delete(from, s.key)
 }
 
 // Reset ends all direct streams to and from a node that does not answer.
 func (r *Remote) Reset(node string) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	for _, streams := range []map[place]*Stream{r.opened, r.accepted} {
+	for _, streams := range []map[streamKey]*Stream{r.opened, r.accepted} {
 		for p, s := range streams {
 			if p.node == node && s.via == "" {
-				s.End(errSilent)
+				s.End(errNoAnswer)
 			}
 		}
 	}
@@ -195,17 +195,15 @@ func (r *Remote) run(f func()) {
 	}
 }
 
-// pause waits, and reports false if ctx ended before.
-func (r *Remote) pause(ctx context.Context, d time.Duration) bool {
+// sleep waits, and reports false if ctx ended before.
+func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return false
-	case <-timer.C:
+	case <-time.After(d):
 		return true
 	}
 }
@@ -213,7 +211,7 @@ func (r *Remote) pause(ctx context.Context, d time.Duration) bool {
 // waiting returns the size of all queues.
 func (r *Remote) waiting() (messages, bytes int) {
 	r.mu.RLock()
-	for _, streams := range []map[place]*Stream{r.opened, r.accepted} {
+	for _, streams := range []map[streamKey]*Stream{r.opened, r.accepted} {
 		for _, s := range streams {
 			messages += s.queue.size()
 		}
@@ -253,6 +251,6 @@ var (
 	errEnded     = errors.New("this node has ended the stream")
 	errFull      = errors.New("the node reads too slowly")
 	errReplaced  = errors.New("the node has opened a new stream")
-	errSilent    = errors.New("the node does not answer")
+	errNoAnswer  = errors.New("the node does not answer")
 	errRoute     = errors.New("the stream needs another route")
 )

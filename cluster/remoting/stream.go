@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -51,7 +53,7 @@ const (
 type Stream struct {
 	// Static after construction.
 	remote   *Remote
-	place    place
+	key      streamKey
 	opened   bool   // this node has opened it
 	via      string // the relay, or empty
 	queue    *queue
@@ -61,18 +63,18 @@ type Stream struct {
 	finished chan struct{} // closed after Receiver.Ended
 }
 
-// place identifies a stream by the other node and the service.
-type place struct{ node, service string }
+// streamKey identifies a stream by the other node and the service.
+type streamKey struct{ node, service string }
 
-func newStream(r *Remote, p place, opened bool, via string) *Stream {
-	s := &Stream{remote: r, place: p, opened: opened, via: via, queue: newQueue(r.cfg.MaxQueue, &r.peer(p.node).quota), finished: make(chan struct{})}
+func newStream(r *Remote, p streamKey, opened bool, via string) *Stream {
+	s := &Stream{remote: r, key: p, opened: opened, via: via, queue: newQueue(r.cfg.MaxQueue, &r.peer(p.node).quota), finished: make(chan struct{})}
 	s.ctx, s.end = context.WithCancelCause(r.ctx)
 	s.receiver = r.services[p.service].Open(s)
 	return s
 }
 
 // Node returns the name of the other node.
-func (s *Stream) Node() string { return s.place.node }
+func (s *Stream) Node() string { return s.key.node }
 
 // Opened reports whether this node has opened the stream.
 func (s *Stream) Opened() bool { return s.opened }
@@ -88,15 +90,15 @@ func (s *Stream) Send(m Message) bool {
 		s.End(fmt.Errorf("a message of %d bytes is too large to send", len(m.Payload)))
 		return false
 	}
-	refusal := s.queue.push(m)
-	switch refusal {
-	case refusedFull:
+	err := s.queue.push(m)
+	switch err {
+	case errFull:
 		s.remote.metrics.drop(droppedQueue, 1)
 		s.End(errFull)
-	case refusedEnded:
+	case errEnded:
 		s.remote.metrics.drop(droppedLost, 1)
 	}
-	return refusal == accepted
+	return err == nil
 }
 
 // Pass sends a very large message. It waits until all earlier messages are written, and then until
@@ -173,7 +175,7 @@ func (s *Stream) read(conn net.Conn) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			s.remote.metrics.refuse(refusedPanic)
-			s.remote.log.Error("a message of another node caused a panic", "peer", s.place.node, "service", s.place.service, "panic", fmt.Sprint(cause))
+			s.remote.log.Error("a message of another node caused a panic", "peer", s.key.node, "service", s.key.service, "panic", fmt.Sprint(cause))
 			err = fmt.Errorf("panic: %v", cause)
 		}
 	}()
@@ -274,4 +276,136 @@ func readBytes(r *bufio.Reader, size int) ([]byte, error) {
 		return nil, err
 	}
 	return payload.Bytes(), nil
+}
+
+// quota limits the bytes in all queues for a node.
+type quota struct {
+	limit int64
+	used  atomic.Int64
+}
+
+// take reserves n bytes. It reports false if the limit is reached.
+func (q *quota) take(n int) bool {
+	if q.used.Add(int64(n)) <= q.limit {
+		return true
+	}
+	q.used.Add(-int64(n))
+	return false
+}
+
+// queue has the messages of a stream until they are written. Many goroutines may add messages, and
+// one takes them.
+type queue struct {
+	// Static after construction.
+	limit int // maximum number of messages
+	quota *quota
+	wake  chan struct{} // has a token if there may be messages to take
+
+	mu sync.Mutex
+	// Guarded by mu.
+	closed   bool
+	messages []Message // messages to take
+	spare    []Message // an empty slice for the next take
+	count    int       // messages that were added and not released
+	written  sync.Cond // signals that count is 0, or that the queue is closed
+}
+
+func newQueue(limit int, q *quota) *queue {
+	qu := &queue{limit: limit, quota: q, wake: make(chan struct{}, 1)}
+	qu.written.L = &qu.mu
+	return qu
+}
+
+// push adds a message. The error is errEnded or errFull.
+func (q *queue) push(m Message) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case q.closed:
+		return errEnded
+	case q.count >= q.limit || !q.quota.take(m.size()):
+		return errFull
+	}
+	q.addLocked(m)
+	return nil
+}
+
+// pass waits until all messages are written, adds a message of any size, and waits until it is
+// written. It returns false if the queue is closed before.
+func (q *queue) pass(m Message) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for added := false; !q.closed; q.written.Wait() {
+		if q.count > 0 {
+			continue
+		}
+		if added {
+			return true
+		}
+		added = true
+		q.quota.used.Add(int64(m.size()))
+		q.addLocked(m)
+	}
+	return false
+}
+
+func (q *queue) addLocked(m Message) {
+	q.count++
+	q.messages = append(q.messages, m)
+	if len(q.messages) == 1 {
+		select {
+		case q.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// keepMessages is the maximum length of a slice that is used again.
+const keepMessages = 4096
+
+// take returns all messages since the last take, the oldest first. They count until release. The
+// slice is valid until the next take.
+func (q *queue) take() []Message {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	taken := q.messages
+	q.messages, q.spare = q.spare[:0], nil
+	if cap(taken) <= keepMessages {
+		q.spare = taken
+	}
+	return taken
+}
+
+// release removes messages that are written, or lost.
+func (q *queue) release(done []Message) {
+	bytes := 0
+	for i := range done {
+		bytes += done[i].size()
+	}
+	clear(done) // let the garbage collector free the payloads
+	q.quota.used.Add(-int64(bytes))
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.count -= len(done); q.count == 0 {
+		q.written.Broadcast()
+	}
+}
+
+// close closes the queue and returns the number of messages that were not written. The goroutine
+// that takes messages must have ended.
+func (q *queue) close() (lost int) {
+	q.mu.Lock()
+	q.closed = true
+	lost = q.count
+	q.written.Broadcast()
+	q.mu.Unlock()
+	q.release(q.take())
+	return lost
+}
+
+// size returns the number of messages that were added and not released.
+func (q *queue) size() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.count
 }

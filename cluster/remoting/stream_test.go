@@ -55,7 +55,7 @@ func TestTooLargeMessageEndsTheStream(t *testing.T) {
 	a, b := d.open(t, "a", cfg), d.open(t, "b", cfg)
 	a.reaches("b", "hello")
 	if a.send("b", "echo", string(make([]byte, 1<<20+1))) {
-		t.Error("a message above the limit was taken")
+		t.Error("a message above the limit was accepted")
 	}
 	if a.counted("dropped_total", "size") != 1 {
 		t.Error("it was not counted")
@@ -83,7 +83,7 @@ func TestQueuesAreBounded(t *testing.T) {
 			s, taken := a.remote.To("b", "slow"), 0
 			for s.Send(remoting.Message{Payload: make([]byte, c.size)}) {
 				if taken++; taken > 1000 {
-					t.Fatal("a node that takes nothing was sent without end")
+					t.Fatal("the queue for a node that reads nothing has no limit")
 				}
 			}
 			if a.counted("dropped_total", "queue") != 1 {
@@ -118,8 +118,8 @@ func TestNodeThatIsNotThere(t *testing.T) {
 	a.reaches("b", "back again")
 }
 
-// TestBothAreToldOfTheEnd ends streams in all possible ways. Both receivers must get the end.
-func TestBothAreToldOfTheEnd(t *testing.T) {
+// TestBothNodesSeeTheEnd ends streams in all possible ways. Both receivers must get the end.
+func TestBothNodesSeeTheEnd(t *testing.T) {
 	pairs(t, func(t *testing.T, a, b *node) {
 		for what, end := range map[string]func(){
 			"by the node that opened it": func() { a.remote.To("b", "echo").End(errors.New("enough")) },
@@ -211,14 +211,14 @@ func greetAs(t testing.TB, to, address, service string) net.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer := say(t, conn, `{"version":3,"oldest":3,"address":"`+address+`","service":"`+service+`"}`); answer != `{"version":3}` {
+	if answer := exchange(t, conn, `{"version":3,"oldest":3,"address":"`+address+`","service":"`+service+`"}`); answer != `{"version":3}` {
 		t.Fatalf("greeted with %s", answer)
 	}
 	return conn
 }
 
-// say sends a text and returns the answer, or "" if there is none.
-func say(t testing.TB, conn net.Conn, text string) string {
+// exchange sends a text and returns the answer, or "" if there is none.
+func exchange(t testing.TB, conn net.Conn, text string) string {
 	t.Helper()
 	_ = conn.SetDeadline(time.Now().Add(timeout))
 	if _, err := conn.Write(append(binary.LittleEndian.AppendUint32(nil, uint32(len(text))), text...)); err != nil {
