@@ -13,7 +13,7 @@ import (
 )
 
 // TestEnds checks how a body ends, for a client that supports chunks and for one that does not. If
-// the stream has ended for good, the body is complete. If the client has to reconnect, the body is
+// the end of the stream is final, the body is complete. If the client has to reconnect, the body is
 // interrupted; without chunks this is a reset.
 func TestEnds(t *testing.T) {
 	for _, reason := range []Reason{ReasonKicked, ReasonReplaced, ReasonExpired, ReasonShutdown, ReasonLost} {

@@ -57,9 +57,9 @@ func (ds *deadlines) next() time.Duration {
 	return max(0, ds.heap[0].at-time.Since(ds.epoch))
 }
 
-// pass handles the deadlines that are due. It calls tell to send a stream the notice before its
+// fire handles the deadlines that are due. It calls notify to send a stream the notice before its
 // end, and end to end a stream, both with what notice renders.
-func (ds *deadlines) pass(notice Notice, tell, end func(*Stream, []byte)) {
+func (ds *deadlines) fire(notice Notice, notify, end func(*Stream, []byte)) {
 	now := time.Since(ds.epoch)
 	for len(ds.heap) > 0 && ds.heap[0].at <= now {
 		d := heap.Pop(&ds.heap).(deadline)
@@ -78,7 +78,7 @@ func (ds *deadlines) pass(notice Notice, tell, end func(*Stream, []byte)) {
 		}
 		d.stream.warned = true
 		if notice != nil {
-			tell(d.stream, notice(at, left))
+			notify(d.stream, notice(at, left))
 		}
 		d.at = now + left
 		heap.Push(&ds.heap, d)

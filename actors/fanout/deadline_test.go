@@ -12,10 +12,10 @@ import (
 func TestDeadlines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, names := time.Now(), map[*Stream]string{}
-		var heard []string
+		var got []string
 		note := func(what string) func(*Stream, []byte) {
 			return func(st *Stream, b []byte) {
-				heard = append(heard, fmt.Sprintf("%v %s %s%s", time.Since(start), names[st], what, b))
+				got = append(got, fmt.Sprintf("%v %s %s%s", time.Since(start), names[st], what, b))
 			}
 		}
 		notice := Notice(func(end time.Time, left time.Duration) []byte {
@@ -40,18 +40,18 @@ func TestDeadlines(t *testing.T) {
 		add("never", 0, 0)
 		add("gone", 9*time.Second, 60*time.Second).gone = true
 		for len(ds.heap) > 0 {
-			ds.pass(notice, note("told"), note("ends"))
+			ds.fire(notice, note("notified"), note("ends"))
 			time.Sleep(ds.next())
 		}
 		want := []string{
-			"0s past ends -1s/0s", "0s short told 5s/5s", "5s short ends 5s/0s", "7s ttl ends",
-			"20s both ends", "20s both told 50s/30s", "20s token told 50s/30s",
+			"0s past ends -1s/0s", "0s short notified 5s/5s", "5s short ends 5s/0s", "7s ttl ends",
+			"20s both ends", "20s both notified 50s/30s", "20s token notified 50s/30s",
 			"50s both ends 50s/0s", "50s token ends 50s/0s",
 		}
-		slices.Sort(heard)
+		slices.Sort(got)
 		slices.Sort(want)
-		if !slices.Equal(heard, want) {
-			t.Errorf("heard\n%q, want\n%q", heard, want)
+		if !slices.Equal(got, want) {
+			t.Errorf("got\n%q, want\n%q", got, want)
 		}
 	})
 }

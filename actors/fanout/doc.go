@@ -10,5 +10,8 @@
 // connections, such as TLS, use the portable path: one goroutine per stream, and a second one only
 // while there is something to write. Engine and Stream are the same for both.
 //
+// A frame takes this way: Log.Append (log.go) wakes each group of streams that follows the log
+// (loop.go), and the group's shard flushes it (shard_linux.go).
+//
 // The package knows nothing about rooms. Of HTTP it knows only how a body is sent in chunks.
 package fanout

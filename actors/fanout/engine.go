@@ -84,7 +84,8 @@ type Engine struct {
 	cfg      Config
 	detached detached // on Linux; on other systems it refuses every connection
 	portable *portableLoop
-	running  sync.WaitGroup // portable's goroutine
+	loops    []*loop        // of the shards, and the portable one
+	running  sync.WaitGroup // their goroutines
 }
 
 // Open starts an engine.
@@ -92,11 +93,16 @@ func Open(cfg Config) (*Engine, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	e := &Engine{cfg: cfg, portable: newPortableLoop(cfg)}
-	if err := e.detached.open(cfg); err != nil {
+	e := &Engine{cfg: cfg, portable: &portableLoop{}}
+	e.portable.init(cfg, e.portable)
+	shards, err := e.detached.open(cfg)
+	if err != nil {
 		return nil, err
 	}
-	e.running.Go(e.portable.run)
+	e.loops = append(shards, &e.portable.loop)
+	for _, l := range e.loops {
+		e.running.Go(l.writer.run)
+	}
 	return e, nil
 }
 
@@ -113,9 +119,9 @@ func (e *Engine) Add(spec Spec) *Stream {
 }
 
 // Drain closes all streams, evenly over the given time and in no particular order. Before that,
-// each stream gets what farewell returns. Drain returns when all streams were asked to close, or at
+// each stream gets what lastEvent returns. Drain returns when all streams were asked to close, or at
 // once when ctx ends.
-func (e *Engine) Drain(ctx context.Context, over time.Duration, farewell func() []byte) {
+func (e *Engine) Drain(ctx context.Context, over time.Duration, lastEvent func() []byte) {
 	all := e.list()
 	if len(all) == 0 {
 		return
@@ -130,7 +136,7 @@ func (e *Engine) Drain(ctx context.Context, over time.Duration, farewell func() 
 			due = int(float64(len(all)) * float64(elapsed) / float64(over))
 		}
 		for ; done < due; done++ {
-			all[done].Close(farewell(), ReasonShutdown)
+			all[done].Close(lastEvent(), ReasonShutdown)
 		}
 		select {
 		case <-ctx.Done():
@@ -142,13 +148,12 @@ func (e *Engine) Drain(ctx context.Context, over time.Duration, farewell func() 
 
 // list returns the streams that are open now, from all loops.
 func (e *Engine) list() []*Stream {
-	loops := append(e.detached.loops(), loop(e.portable))
-	lists := make(chan []*Stream, len(loops))
-	for _, h := range loops {
-		h.post(command{kind: cmdList, list: lists})
+	lists := make(chan []*Stream, len(e.loops))
+	for _, l := range e.loops {
+		l.post(command{kind: cmdList, list: lists})
 	}
 	var all []*Stream
-	for range loops {
+	for range e.loops {
 		all = append(all, <-lists...)
 	}
 	return all
@@ -156,9 +161,11 @@ func (e *Engine) list() []*Stream {
 
 // Close closes all streams at once, and waits until their owners are notified.
 func (e *Engine) Close() {
-	e.detached.close()
-	e.portable.inbox.shut()
+	for _, l := range e.loops {
+		l.inbox.close()
+	}
 	e.running.Wait()
+	e.detached.close()
 }
 
 // Stats is a snapshot of an engine's counters.
@@ -175,7 +182,8 @@ type Stats struct {
 // Stats returns the counters, summed over all loops.
 func (e *Engine) Stats() Stats {
 	var sum Stats
-	for _, c := range append(e.detached.counters(), &e.portable.stats) {
+	for _, l := range e.loops {
+		c := &l.stats
 		sum.Streams += c.streams.Load()
 		sum.Parked += c.parked.Load()
 		sum.Sends += c.sends.Load()

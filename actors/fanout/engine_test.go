@@ -56,14 +56,14 @@ func newHarness(t *testing.T, cfg Config) *harness {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { ln.Close(); e.Close() })
-	return &harness{t: t, engine: e, ln: ln, log: NewLog(Limits{Messages: 256, Bytes: 256 << 10}, &trailing0{})}
+	return &harness{t: t, engine: e, ln: ln, log: NewLog(Limits{Messages: 256, Bytes: 256 << 10}, &noTrailer{})}
 }
 
-// trailing0 renders gaps and no trailer.
-type trailing0 struct{ trailing }
+// noTrailer renders gaps and no trailer.
+type noTrailer struct{ trailing }
 
-func (*trailing0) Trailer() []byte { return nil }
-func (*trailing0) Gap(notes []any) []byte {
+func (*noTrailer) Trailer() []byte { return nil }
+func (*noTrailer) Gap(notes []any) []byte {
 	return fmt.Appendf(nil, "gap %v %v\n", notes[0], notes[len(notes)-1])
 }
 
@@ -240,14 +240,14 @@ func TestPeerLeaves(t *testing.T) {
 	})
 }
 
-func TestPeerSpeaks(t *testing.T) {
+func TestPeerSendsData(t *testing.T) {
 	both(t, func(t *testing.T, h *harness) {
 		p := h.connect(nil)
 		p.expect("hello")
 		if _, err := p.conn.Write([]byte("GET / HTTP/1.1\r\n\r\n")); err != nil {
 			t.Fatal(err)
 		}
-		p.expectClosed(ReasonSpoke)
+		p.expectClosed(ReasonSentData)
 	})
 }
 
@@ -280,7 +280,7 @@ func TestExpiresWithNotice(t *testing.T) {
 				p.expect("hello")
 				p.expect(fmt.Sprint(end.UnixMilli(), " true"))
 				if ahead := time.Now().Before(end.Add(-warn - time.Millisecond)); ahead {
-					t.Error("told too early")
+					t.Error("notified too early")
 				}
 				p.expect(fmt.Sprint(end.UnixMilli(), " false"))
 				p.expectClosed(ReasonExpired)
@@ -316,7 +316,7 @@ func TestSendToOne(t *testing.T) {
 	})
 }
 
-func TestCloseWithFarewell(t *testing.T) {
+func TestCloseWithLastEvent(t *testing.T) {
 	both(t, func(t *testing.T, h *harness) {
 		p := h.connect(nil)
 		p.expect("hello")
@@ -358,9 +358,9 @@ func TestEngineCloseEndsStreams(t *testing.T) {
 	})
 }
 
-// TestDescriptorsComeBack opens streams, closes them from both ends, and checks that the process
+// TestDescriptorsAreClosed opens streams, closes them from both ends, and checks that the process
 // has no more descriptors than before.
-func TestDescriptorsComeBack(t *testing.T) {
+func TestDescriptorsAreClosed(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("counts descriptors in /proc")
 	}

@@ -1,8 +1,11 @@
 package fanout
 
 import (
+	"bytes"
+	"cmp"
 	"math"
 	"slices"
+	"strconv"
 	"sync"
 )
 
@@ -97,12 +100,15 @@ func (l *Log) Append(frames ...Frame) int {
 	return int(l.tail - l.head)
 }
 
+// slotLocked returns the slot for an ordinal.
+func (l *Log) slotLocked(ordinal uint64) *slot { return &l.slots[ordinal&uint64(len(l.slots)-1)] }
+
 func (l *Log) appendLocked(f Frame) {
 	l.written += uint64(len(f.Chunk.bytes))
 	if n := l.tail - l.head; int(n) == len(l.slots) {
 		l.resizeLocked(max(4, 2*len(l.slots)))
 	}
-	l.slots[l.tail&uint64(len(l.slots)-1)] = slot{frame: f, end: l.written}
+	*l.slotLocked(l.tail) = slot{frame: f, end: l.written}
 	l.tail++
 	if l.source != nil {
 		l.source.Appended(f)
@@ -126,7 +132,7 @@ func (l *Log) trimLocked() {
 		keep++
 	}
 	for ; l.head < keep; l.head++ {
-		l.slots[l.head&uint64(len(l.slots)-1)] = slot{}
+		*l.slotLocked(l.head) = slot{}
 	}
 	if l.head == l.tail {
 		l.slots = nil
@@ -138,7 +144,7 @@ func (l *Log) trimLocked() {
 func (l *Log) resizeLocked(n int) {
 	slots := make([]slot, n)
 	for o := l.head; o < l.tail; o++ {
-		slots[o&uint64(n-1)] = l.slots[o&uint64(len(l.slots)-1)]
+		slots[o&uint64(n-1)] = *l.slotLocked(o)
 	}
 	l.slots = slots
 }
@@ -148,7 +154,7 @@ func (l *Log) lagBytesLocked(o uint64) uint64 {
 	if o >= l.tail {
 		return 0
 	}
-	s := l.slots[o&uint64(len(l.slots)-1)]
+	s := l.slotLocked(o)
 	return l.written - s.end + uint64(len(s.frame.Chunk.bytes))
 }
 
@@ -186,15 +192,7 @@ func (l *Log) Release(ordinal uint64) {
 }
 
 func (l *Log) releaseLocked(ordinal uint64) {
-	i, ok := slices.BinarySearchFunc(l.pins, ordinal, func(p pin, o uint64) int {
-		switch {
-		case p.ordinal < o:
-			return -1
-		case p.ordinal > o:
-			return 1
-		}
-		return 0
-	})
+	i, ok := slices.BinarySearchFunc(l.pins, ordinal, func(p pin, o uint64) int { return cmp.Compare(p.ordinal, o) })
 	if !ok {
 		return
 	}
@@ -206,8 +204,8 @@ func (l *Log) releaseLocked(ordinal uint64) {
 	}
 }
 
-// enter adds a reader whose low is at most ordinal, and ends the pin there.
-func (l *Log) enter(r reader, ordinal uint64) {
+// addReader adds a reader whose low is at most ordinal, and ends the pin there.
+func (l *Log) addReader(r reader, ordinal uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.Contains(l.readers, r) {
@@ -216,8 +214,8 @@ func (l *Log) enter(r reader, ordinal uint64) {
 	l.releaseLocked(ordinal)
 }
 
-// leave removes a reader.
-func (l *Log) leave(r reader) {
+// removeReader removes a reader.
+func (l *Log) removeReader(r reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.readers, r); i >= 0 {
@@ -242,6 +240,10 @@ type batch struct {
 	lost    bool     // the log no longer has the first frame
 }
 
+// maxFlush is about how many bytes one write sends to a stream. A socket's buffer accepts about as
+// many, so a peer that keeps up is never parked.
+const maxFlush = 16 << 10
+
 // toEnd is greater than all ordinals. With it, read and skip go on to the end of the log.
 const toEnd = math.MaxUint64
 
@@ -259,7 +261,7 @@ func (l *Log) read(b *batch, c coding, ordinal, until uint64, maxBytes int) bool
 	}
 	size := 0
 	for ; b.next < until; b.next++ {
-		f := c.of(l.slots[b.next&uint64(len(l.slots)-1)].frame.Chunk)
+		f := c.of(l.slotLocked(b.next).frame.Chunk)
 		if size += len(f); size > maxBytes && len(b.frames) > 0 {
 			break
 		}
@@ -284,6 +286,7 @@ func (l *Log) read(b *batch, c coding, ordinal, until uint64, maxBytes int) bool
 // that is there only in part. Rest is what is missing of that frame, or of the trailer. It is a
 // copy if it would otherwise change with the next batch.
 func (b *batch) split(n int) (whole int, rest []byte) {
+	trailer := b.bytes
 	for i, f := range b.frames {
 		if n == 0 {
 			return i, nil
@@ -291,25 +294,16 @@ func (b *batch) split(n int) (whole int, rest []byte) {
 		if n < len(f) {
 			return i + 1, f[n:]
 		}
-		n -= len(f)
+		n, trailer = n-len(f), trailer[len(f):]
 	}
-	trailer := b.bytes[b.size():]
 	if n == 0 || n >= len(trailer) {
 		return len(b.frames), nil
 	}
 	return len(b.frames), slices.Clone(trailer[n:])
 }
 
-func (b *batch) size() int {
-	n := 0
-	for _, f := range b.frames {
-		n += len(f)
-	}
-	return n
-}
-
-// tooFar reports whether a stream at ordinal is behind those at cursor by more than the limits.
-func (l *Log) tooFar(ordinal, cursor uint64) bool {
+// tooFarBehind reports whether a stream at ordinal is behind those at cursor by more than the limits.
+func (l *Log) tooFarBehind(ordinal, cursor uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if ordinal < l.head {
@@ -320,13 +314,6 @@ func (l *Log) tooFar(ordinal, cursor uint64) bool {
 	}
 	return cursor-ordinal > uint64(l.limits.Messages) ||
 		l.lagBytesLocked(ordinal)-l.lagBytesLocked(cursor) > uint64(l.limits.Bytes)
-}
-
-// beyond reports whether the log has frames from ordinal on.
-func (l *Log) beyond(ordinal uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.tail > ordinal
 }
 
 // end returns the ordinal that the next frame will have.
@@ -349,7 +336,7 @@ func (l *Log) skip(c coding, ordinal, until uint64, keep int, dst []byte) (next 
 	until = min(until, l.tail)
 	next = until
 	for next > ordinal && keep > 0 {
-		f := l.slots[(next-1)&uint64(len(l.slots)-1)].frame
+		f := l.slotLocked(next - 1).frame
 		if l.lagBytesLocked(next-1)-l.lagBytesLocked(until) > uint64(l.limits.Bytes/2) || until-next >= uint64(max(1, l.limits.Messages/2)) {
 			break
 		}
@@ -360,7 +347,7 @@ func (l *Log) skip(c coding, ordinal, until uint64, keep int, dst []byte) (next 
 	}
 	var notes []any
 	for o := ordinal; o < next; o++ {
-		if note := l.slots[o&uint64(len(l.slots)-1)].frame.Note; note != nil {
+		if note := l.slotLocked(o).frame.Note; note != nil {
 			notes = append(notes, note)
 		}
 	}
@@ -368,4 +355,91 @@ func (l *Log) skip(c coding, ordinal, until uint64, keep int, dst []byte) (next 
 		dst = c.append(dst, l.source.Gap(notes))
 	}
 	return next, dst, true
+}
+
+// The length of a stream's body is not known in advance. So HTTP/1.1 sends the body in chunks (RFC
+// 9112, section 7.1). A client or a proxy that has not seen the last chunk knows that the stream
+// was interrupted, and reconnects. Logs hold their frames as chunks, which are rendered once for
+// all streams and logs.
+
+// lastChunk ends a complete body.
+const lastChunk = "0\r\n\r\n"
+
+// chunkOverhead is the maximum number of bytes that a chunk has besides its data.
+const chunkOverhead = len("ffffffff\r\n\r\n")
+
+// Chunk is a part of a body, rendered as a chunk. Its bytes never change.
+type Chunk struct{ bytes []byte }
+
+// NewChunk returns data as a chunk. It keeps no reference to data.
+func NewChunk(data []byte) Chunk {
+	return Chunk{appendChunk(make([]byte, 0, len(data)+chunkOverhead), data)}
+}
+
+// IsZero reports whether the chunk has no data.
+func (c Chunk) IsZero() bool { return len(c.bytes) == 0 }
+
+// Data returns the data of the chunk. It must not be changed.
+func (c Chunk) Data() []byte {
+	if c.IsZero() {
+		return nil
+	}
+	return c.bytes[bytes.IndexByte(c.bytes, '\n')+1 : len(c.bytes)-len("\r\n")]
+}
+
+// appendChunk appends data as a chunk. If there is no data, it appends nothing, because an empty
+// chunk would be the last one.
+func appendChunk(dst, data []byte) []byte {
+	if len(data) == 0 {
+		return dst
+	}
+	dst = strconv.AppendUint(dst, uint64(len(data)), 16)
+	dst = append(dst, "\r\n"...)
+	dst = append(dst, data...)
+	return append(dst, "\r\n"...)
+}
+
+// coding is how the body of a stream is sent: in chunks, or as it is. Without chunks the body ends
+// with the connection. This is for clients that do not support chunks.
+type coding bool
+
+const chunked coding = true
+
+// append appends a part of a body in this coding.
+func (c coding) append(dst, data []byte) []byte {
+	if c == chunked {
+		return appendChunk(dst, data)
+	}
+	return append(dst, data...)
+}
+
+// render returns a part of a body in this coding.
+func (c coding) render(data []byte) []byte {
+	if c == chunked {
+		return NewChunk(data).bytes
+	}
+	return data
+}
+
+// renderLast returns the last bytes of a stream: the data, and the last chunk if the client has no
+// reason to reconnect.
+func (c coding) renderLast(data []byte, r Reason) []byte {
+	data = c.render(data)
+	if c == chunked && r.final() {
+		data = append(slices.Clip(data), lastChunk...)
+	}
+	return data
+}
+
+// resets reports whether the connection has to be reset when a stream ends for this reason. Without
+// chunks, nothing but a reset tells a client, or a proxy that uses HTTP/1.0 for this server, that
+// the body is not complete.
+func (c coding) resets(r Reason) bool { return c != chunked && !r.final() }
+
+// of returns a frame's chunk in this coding.
+func (c coding) of(frame Chunk) []byte {
+	if c == chunked {
+		return frame.bytes
+	}
+	return frame.Data()
 }

@@ -57,7 +57,7 @@ func TestLogKeepsWhatIsPinned(t *testing.T) {
 func TestLogHasAHardBound(t *testing.T) {
 	l := NewLog(Limits{Messages: 4, Bytes: 1 << 20}, nil)
 	r := &fakeReader{}
-	l.enter(r, 0)
+	l.addReader(r, 0)
 	for n := range 1000 {
 		l.Append(frameOf(n))
 	}
@@ -72,7 +72,7 @@ func TestLogHasAHardBound(t *testing.T) {
 		t.Error("a position that was dropped is not reported as lost")
 	}
 	bytesBound := NewLog(Limits{Messages: 1 << 20, Bytes: 10}, nil)
-	bytesBound.enter(&fakeReader{}, 0)
+	bytesBound.addReader(&fakeReader{}, 0)
 	for n := range 1000 {
 		bytesBound.Append(frameOf(n))
 	}
@@ -88,7 +88,7 @@ func TestLogReads(t *testing.T) {
 	l := NewLog(Limits{Messages: 1 << 20, Bytes: 1 << 30}, nil)
 	readers := []*fakeReader{{}, {}}
 	for _, r := range readers {
-		l.enter(r, 0)
+		l.addReader(r, 0)
 	}
 	var all [][]byte
 	var b batch
@@ -129,7 +129,7 @@ func (s *trailing) Gap(notes []any) []byte {
 
 func TestTrailerFollowsOnlyTheNewest(t *testing.T) {
 	l := NewLog(Limits{Messages: 100, Bytes: 1 << 20}, &trailing{})
-	l.enter(&fakeReader{}, 0)
+	l.addReader(&fakeReader{}, 0)
 	l.Append(frameOf(0), frameOf(1), frameOf(2))
 	var b batch
 	l.read(&b, !chunked, 0, 2, 1<<20)
@@ -144,7 +144,7 @@ func TestTrailerFollowsOnlyTheNewest(t *testing.T) {
 
 func TestSplit(t *testing.T) {
 	l := NewLog(Limits{Messages: 100, Bytes: 1 << 20}, &trailing{})
-	l.enter(&fakeReader{}, 0)
+	l.addReader(&fakeReader{}, 0)
 	l.Append(frameOf(0), frameOf(1))
 	var b batch
 	l.read(&b, !chunked, 0, toEnd, 1<<20) // <0><1>[at 2]
@@ -163,12 +163,12 @@ func TestSplit(t *testing.T) {
 
 func TestSkip(t *testing.T) {
 	l := NewLog(Limits{Messages: 20, Bytes: 1 << 20}, &trailing{})
-	l.enter(&fakeReader{}, 0)
+	l.addReader(&fakeReader{}, 0)
 	for n := range 40 {
 		l.Append(frameOf(n), Frame{Chunk: NewChunk([]byte("tick"))})
 	}
-	if !l.tooFar(0, 80) || l.tooFar(60, 80) || l.tooFar(80, 70) {
-		t.Error("tooFar does not keep to the limit")
+	if !l.tooFarBehind(0, 80) || l.tooFarBehind(60, 80) || l.tooFarBehind(80, 70) {
+		t.Error("tooFarBehind does not keep to the limit")
 	}
 	next, gap, ok := l.skip(!chunked, 10, 80, 3, nil)
 	if !ok || next != 74 || string(gap) != "[gap 5-36]" {
@@ -185,8 +185,8 @@ func TestSkip(t *testing.T) {
 // TestSkipAside checks frames that are not messages. Like messages, they are reported when a stream
 // skips them. But they do not count among the newest messages that the stream still gets.
 func TestSkipAside(t *testing.T) {
-	var told []any
-	l := NewLog(Limits{Messages: 8, Bytes: 1 << 20}, skipped(func(notes []any) { told = notes }))
+	var notified []any
+	l := NewLog(Limits{Messages: 8, Bytes: 1 << 20}, skipped(func(notes []any) { notified = notes }))
 	first := l.Next()
 	defer l.Release(first)
 	for n := range 20 {
@@ -195,8 +195,8 @@ func TestSkipAside(t *testing.T) {
 		l.Append(f)
 	}
 	next, _, ok := l.skip(!chunked, first, toEnd, 1, nil)
-	if !ok || next != first+18 || len(told) != 18 || told[17] != 17 {
-		t.Errorf("goes on at %d, %v, told of %d frames", next, ok, len(told))
+	if !ok || next != first+18 || len(notified) != 18 || notified[17] != 17 {
+		t.Errorf("goes on at %d, %v, notified of %d frames", next, ok, len(notified))
 	}
 }
 

@@ -12,20 +12,8 @@ import (
 // portableLoop writes the streams that can't be detached. Each has a goroutine that waits until its
 // peer closes the connection, and a second one only while there is something to write.
 type portableLoop struct {
-	// Static after construction.
-	cfg   Config
-	inbox *inbox
-	stats counters
-
-	// Owned by run.
-	groups    groups
-	deadlines deadlines
-
+	loop
 	writers sync.WaitGroup // goroutines of streams
-}
-
-func newPortableLoop(cfg Config) *portableLoop {
-	return &portableLoop{cfg: cfg, inbox: newInbox(), groups: make(groups), deadlines: newDeadlines()}
 }
 
 // connWriter is the part of a portable stream that its goroutines share.
@@ -34,131 +22,89 @@ type connWriter struct {
 	stream *Stream
 	conn   net.Conn
 
-	mu      sync.Mutex
-	next    uint64    // guarded by mu: first ordinal not written
-	side    []byte    // guarded by mu: for this stream alone
-	running bool      // guarded by mu: drain runs
-	writing time.Time // guarded by mu: start of the write in progress; zero for none
-	ending  bool      // guarded by mu: will be closed when side is written
-	ended   bool      // guarded by mu
-	reason  Reason    // guarded by mu: of the end, when ending or ended
+	mu sync.Mutex
+	// Guarded by mu.
+	next    uint64    // first ordinal that was not written
+	side    []byte    // events for this stream alone
+	running bool      // drain runs
+	writing time.Time // start of the write in progress; zero for none
+	ending  bool      // will be closed when side is written
+	ended   bool
+	reason  Reason // of the end, when ending or ended
 }
 
 // add makes a portable stream from spec.
-func (h *portableLoop) add(st *Stream, spec Spec) {
-	st.loop = h
-	st.conn = &connWriter{loop: h, stream: st, conn: spec.Conn, next: spec.From, side: spec.opening()}
+func (p *portableLoop) add(st *Stream, spec Spec) {
+	st.loop = &p.loop
+	st.conn = &connWriter{loop: p, stream: st, conn: spec.Conn, next: spec.From, side: spec.firstBytes()}
 	if st.coding.resets(ReasonError) {
 		setLinger(spec.Conn, 0) // so it is also reset if the process dies
 	}
 	if spec.Started != nil {
 		spec.Started(st)
 	}
-	h.post(command{kind: cmdJoin, stream: st, from: spec.From, ttl: spec.TTL, expires: spec.Expires})
+	p.post(command{kind: cmdJoin, stream: st, from: spec.From, ttl: spec.TTL, expires: spec.Expires})
 }
 
-func (h *portableLoop) post(c command) {
-	if !h.inbox.post(c) {
-		h.refuse(c)
-	}
-}
-
-func (h *portableLoop) refuse(c command) {
-	switch c.kind {
-	case cmdJoin:
-		_ = c.stream.conn.conn.Close()
-		c.stream.log.Release(c.from)
-		c.stream.owner.StreamClosed(ReasonShutdown)
-	case cmdList:
-		c.list <- nil
-	}
-}
-
-func (h *portableLoop) run() {
-	house := time.NewTicker(time.Second)
-	defer house.Stop()
+func (p *portableLoop) run() {
+	stallCheck := time.NewTicker(time.Second)
+	defer stallCheck.Stop()
 	deadline := time.NewTimer(time.Hour)
 	defer deadline.Stop()
 	for {
-		cmds, dirty, stop := h.inbox.take()
-		for i := range cmds {
-			h.do(&cmds[i])
-		}
+		cmds, dirty, stop := p.inbox.take()
+		p.do(cmds)
 		for _, g := range dirty {
 			g.dirty.Store(false)
-			h.flush(g)
+			p.flush(g)
 		}
-		h.deadlines.pass(h.cfg.Notice, tellPortable, endPortable)
+		p.fireDeadlines()
 		if stop {
-			h.stop()
+			p.stop()
 			return
 		}
-		deadline.Reset(h.deadlines.next())
+		deadline.Reset(p.deadlines.next())
 		select {
-		case <-h.inbox.signal:
+		case <-p.inbox.signal:
 		case <-deadline.C:
-		case <-house.C:
-			for _, g := range h.groups {
-				h.flush(g)
+		case <-stallCheck.C:
+			for _, g := range p.groups {
+				p.flush(g)
 			}
 		}
 	}
 }
 
-func (h *portableLoop) do(c *command) {
-	switch c.kind {
-	case cmdJoin:
-		h.join(c)
-	case cmdSend:
-		if !c.stream.postpone(c) {
-			c.stream.take(c.bytes)
-			c.stream.conn.sendAlone(c.bytes)
-		}
-	case cmdClose:
-		if !c.stream.postpone(c) {
-			c.stream.conn.end(c.bytes, c.reason)
-		}
-	case cmdWriter:
-		h.forget(c.stream, c.reason)
-	case cmdList:
-		c.list <- h.list()
-	}
-}
+func (p *portableLoop) discard(st *Stream)     { _ = st.conn.conn.Close() }
+func (p *portableLoop) onConnEvent(c *command) { p.forget(c.stream, c.reason) }
 
-func tellPortable(st *Stream, event []byte) { st.conn.sendAlone(st.coding.render(event)) }
-func endPortable(st *Stream, event []byte) {
-	st.conn.end(st.coding.renderLast(event, ReasonExpired), ReasonExpired)
-}
-
-func (h *portableLoop) join(c *command) {
+func (p *portableLoop) join(c *command) {
 	st := c.stream
-	g := h.groups.of(st, c.from, h.inbox.postDirty)
+	g := p.groups.of(st, c.from)
 	early := st.joined(g)
 	g.add(st)
 	g.least.Store(min(g.least.Load(), c.from))
-	g.log.enter(g, c.from)
-	h.stats.streams.Add(1)
-	h.deadlines.add(c, h.cfg.Warn, h.stats.streams.Load())
-	h.writers.Go(st.conn.watch)
-	st.conn.kick()
-	for i := range early {
-		h.do(&early[i])
-	}
+	g.log.addReader(g, c.from)
+	p.stats.streams.Add(1)
+	p.deadlines.add(c, p.cfg.Warn, p.stats.streams.Load())
+	p.writers.Go(st.conn.watch)
+	st.conn.start()
+	p.do(early)
 }
 
 // flush wakes the writers of a group's streams, closes the streams that are stuck or too far
 // behind, and lets the log drop the frames that all have got.
-func (h *portableLoop) flush(g *group) {
+func (p *portableLoop) flush(g *group) {
 	end := g.log.end()
 	g.reached.Store(end)
 	least := end
 	for _, st := range g.streams {
-		next, stuck := st.conn.look(end)
+		next, stuck := st.conn.poll(end)
 		least = min(least, next)
 		switch {
-		case stuck > h.cfg.stallAfter(st.policy):
+		case stuck > p.cfg.stallAfter(st.policy):
 			st.conn.abort(ReasonStalled)
-		case stuck > stuckAfter && st.policy == Close && g.log.tooFar(next, end):
+		case stuck > stuckAfter && st.policy == Close && g.log.tooFarBehind(next, end):
 			st.conn.abort(ReasonSlow)
 		}
 	}
@@ -168,45 +114,45 @@ func (h *portableLoop) flush(g *group) {
 }
 
 // forget removes a stream whose connection is closed.
-func (h *portableLoop) forget(st *Stream, r Reason) {
+func (p *portableLoop) forget(st *Stream, r Reason) {
 	if st.gone {
 		return
 	}
 	st.gone = true
 	g := st.group
-	g.take(st)
-	h.groups.release(g)
+	g.remove(st)
+	p.groups.release(g)
 	if !g.empty() {
-		h.flush(g)
+		p.flush(g)
 	}
-	h.stats.streams.Add(-1)
-	h.stats.closed[r].Add(1)
+	p.stats.streams.Add(-1)
+	p.stats.closed[r].Add(1)
 	st.owner.StreamClosed(r)
 }
 
-func (h *portableLoop) list() []*Stream {
+func (p *portableLoop) list() []*Stream {
 	var all []*Stream
-	for _, g := range h.groups {
+	for _, g := range p.groups {
 		all = append(all, g.streams...)
 	}
 	return all
 }
 
-func (h *portableLoop) stop() {
-	for _, st := range h.list() {
+func (p *portableLoop) stop() {
+	for _, st := range p.list() {
 		st.conn.abort(ReasonShutdown)
-		h.forget(st, ReasonShutdown)
+		p.forget(st, ReasonShutdown)
 	}
-	h.writers.Wait()
+	p.writers.Wait()
 }
 
-// look starts the writer if there is something to write. It returns the stream's position, and how
+// poll starts the writer if there is something to write. It returns the stream's position, and how
 // long the write in progress has taken so far.
-func (w *connWriter) look(end uint64) (next uint64, stuck time.Duration) {
+func (w *connWriter) poll(end uint64) (next uint64, stuck time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next < end {
-		w.kickLocked()
+		w.startLocked()
 	}
 	if !w.writing.IsZero() {
 		stuck = time.Since(w.writing)
@@ -214,20 +160,21 @@ func (w *connWriter) look(end uint64) (next uint64, stuck time.Duration) {
 	return w.next, stuck
 }
 
-func (w *connWriter) kick() {
+func (w *connWriter) start() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.kickLocked()
+	w.startLocked()
 }
 
-func (w *connWriter) kickLocked() {
+func (w *connWriter) startLocked() {
 	if !w.running && !w.ended {
 		w.running = true
 		w.loop.writers.Go(w.drain)
 	}
 }
 
-func (w *connWriter) sendAlone(event []byte) {
+func (p *portableLoop) sendAlone(st *Stream, event []byte) {
+	w := st.conn
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ended {
@@ -238,11 +185,12 @@ func (w *connWriter) sendAlone(event []byte) {
 		return
 	}
 	w.side = append(slices.Clip(w.side), event...)
-	w.kickLocked()
+	w.startLocked()
 }
 
-// end closes the stream after farewell is sent. If a write is stuck, it closes the stream at once.
-func (w *connWriter) end(farewell []byte, r Reason) {
+// end closes the stream after the last bytes are sent, or at once if a write is stuck.
+func (p *portableLoop) end(st *Stream, last []byte, r Reason) {
+	w := st.conn
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.ended || w.ending {
@@ -253,8 +201,8 @@ func (w *connWriter) end(farewell []byte, r Reason) {
 		return
 	}
 	w.ending, w.reason = true, r
-	w.side = append(slices.Clip(w.side), farewell...)
-	w.kickLocked()
+	w.side = append(slices.Clip(w.side), last...)
+	w.startLocked()
 }
 
 // abort closes the connection, and drops what its peer has not read.
@@ -301,7 +249,7 @@ func (w *connWriter) endLocked(r Reason) {
 		setLinger(w.conn, -1)
 	}
 	_ = w.conn.Close()
-	w.loop.post(command{kind: cmdWriter, stream: w.stream, reason: r})
+	w.loop.post(command{kind: cmdConnEvent, stream: w.stream, reason: r})
 }
 
 // watch waits until the peer closes the connection, or sends something, which it must not do.
@@ -311,7 +259,7 @@ func (w *connWriter) watch() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if n > 0 {
-		w.endLocked(ReasonSpoke)
+		w.endLocked(ReasonSentData)
 	} else {
 		w.endLocked(ReasonClient)
 	}
@@ -346,10 +294,14 @@ func (w *connWriter) drain() {
 func (w *connWriter) take(b *batch) ([]byte, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	moved := !w.writing.IsZero()
+	wrote := !w.writing.IsZero()
 	w.writing = time.Time{}
 	if w.ended {
 		return nil, false
+	}
+	st := w.stream
+	if len(w.side) == 0 && !w.ending && st.policy != Close && st.log.tooFarBehind(w.next, st.log.end()) {
+		w.loop.skip(st, &w.next, &w.side, toEnd) // if this fails, so does the read below
 	}
 	if len(w.side) > 0 {
 		buf := w.side
@@ -362,8 +314,7 @@ func (w *connWriter) take(b *batch) ([]byte, bool) {
 		w.endLocked(w.reason)
 		return nil, false
 	}
-	w.skipLocked()
-	if len(w.side) == 0 && w.stream.log.read(b, w.stream.coding, w.next, toEnd, maxPortableFlush) {
+	if st.log.read(b, st.coding, w.next, toEnd, maxFlush) {
 		w.next = b.next
 		w.writing = time.Now()
 		return b.bytes, true
@@ -372,36 +323,9 @@ func (w *connWriter) take(b *batch) ([]byte, bool) {
 		w.endLocked(ReasonOverrun)
 		return nil, false
 	}
-	if len(w.side) > 0 {
-		buf := w.side
-		w.side = nil
-		w.writing = time.Now()
-		return buf, true
-	}
 	w.running = false
-	if moved {
+	if wrote {
 		w.stream.group.wake()
 	}
 	return nil, false
-}
-
-// maxPortableFlush is about how many bytes one write may have.
-const maxPortableFlush = 16 << 10
-
-// skipLocked skips frames if the stream is too far behind and its policy is to skip.
-func (w *connWriter) skipLocked() {
-	st := w.stream
-	if st.policy == Close || !st.log.tooFar(w.next, st.log.end()) {
-		return
-	}
-	keep := 1
-	if st.policy == Gap {
-		keep = w.loop.cfg.Keep
-	}
-	next, side, ok := st.log.skip(st.coding, w.next, toEnd, keep, w.side)
-	if !ok {
-		return
-	}
-	w.next, w.side = next, side
-	w.loop.stats.skips[st.policy].Add(1)
 }

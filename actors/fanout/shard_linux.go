@@ -2,74 +2,41 @@ package fanout
 
 import (
 	"runtime"
+	"syscall"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 const (
-	// maxFlush is about how many bytes one flush sends to a stream. A socket's buffer accepts
-	// about as many, so a peer that keeps up is never parked.
-	maxFlush = 16 << 10
 	// yieldEvery is after how many system calls a sweep lets other goroutines run, so that new
 	// connections do not wait for it.
 	yieldEvery = 64
-	// crowdShare defines when a group is crowded: when more than one in crowdShare of its streams
-	// has just been parked.
-	crowdShare = 8
-	// houseEvery is how often a shard checks for stalled streams.
-	houseEvery = time.Second
+	// A group is congested when more than one in congestedShare of its streams has just been parked.
+	congestedShare = 8
+	// stallCheckInterval is how often a shard checks for stalled streams.
+	stallCheckInterval = time.Second
 )
 
 // shard writes and closes its streams. No other goroutine does that.
 type shard struct {
+	loop
+
 	// Static after construction.
-	cfg    Config
 	poller *poller
 	index  int
-	count  int // of shards
 	epoch  time.Time
-	inbox  *inbox
-	stats  counters
 
 	// Owned by run.
-	delayed      []*group // dirty groups, which are flushed when their tick is over
-	spareDelayed []*group
-	table        []*Stream
-	free         []int32
-	groups       groups
-	deadlines    deadlines
-	parked       int
-	batch        batch // of a sweep
-	catchup      batch // of a single stream
-	lastHouse    time.Time
-	gen          uint32
-}
-
-func newShard(cfg Config, p *poller, index, count int) *shard {
-	return &shard{
-		cfg: cfg, poller: p, index: index, count: count, epoch: time.Now(),
-		inbox: newInbox(), groups: make(groups), deadlines: newDeadlines(),
-	}
-}
-
-// post sends the shard a command. It never blocks.
-func (s *shard) post(c command) {
-	if !s.inbox.post(c) {
-		s.refuse(c)
-	}
-}
-
-// refuse handles a command to a shard that has stopped.
-func (s *shard) refuse(c command) {
-	switch c.kind {
-	case cmdJoin:
-		closeFD(c.stream.fd)
-		c.stream.log.Release(c.from)
-		c.stream.owner.StreamClosed(ReasonShutdown)
-	case cmdList:
-		c.list <- nil
-	}
+	delayed        []*group // dirty groups, which are flushed when their tick is over
+	spareDelayed   []*group
+	table          []*Stream
+	free           []int32
+	batch          batch // of a sweep
+	catchup        batch // of a single stream
+	lastStallCheck time.Time
+	gen            uint32
 }
 
 // run is the shard's goroutine.
@@ -78,15 +45,14 @@ func (s *shard) run() {
 	defer timer.Stop()
 	for {
 		cmds, dirty, stop := s.inbox.take()
-		for i := range cmds {
-			s.do(&cmds[i])
-		}
+		s.do(cmds)
 		now := time.Now()
 		for _, g := range dirty {
 			s.flushOrDelay(g, now)
 		}
 		next := s.flushDelayed(now)
-		s.housekeep(now)
+		s.fireDeadlines()
+		s.checkStalled(now)
 		if stop {
 			s.stop()
 			return
@@ -94,8 +60,8 @@ func (s *shard) run() {
 		if len(cmds) > 0 || len(dirty) > 0 {
 			runtime.Gosched()
 		}
-		if s.parked > 0 {
-			next = min(next, houseEvery)
+		if s.stats.parked.Load() > 0 {
+			next = min(next, stallCheckInterval)
 		}
 		timer.Reset(min(next, s.deadlines.next()))
 		select {
@@ -105,21 +71,15 @@ func (s *shard) run() {
 	}
 }
 
-// housekeep handles stalled streams and deadlines.
-func (s *shard) housekeep(now time.Time) {
-	s.deadlines.pass(s.cfg.Notice, func(st *Stream, event []byte) {
-		s.sendAlone(st, st.coding.render(event))
-	}, func(st *Stream, event []byte) {
-		s.farewell(st, st.coding.renderLast(event, ReasonExpired), ReasonExpired)
-	})
-	if s.parked == 0 || now.Sub(s.lastHouse) < houseEvery {
+// checkStalled checks all parked streams, at most once in stallCheckInterval.
+func (s *shard) checkStalled(now time.Time) {
+	if s.stats.parked.Load() == 0 || now.Sub(s.lastStallCheck) < stallCheckInterval {
 		return
 	}
-	s.lastHouse = now
+	s.lastStallCheck = now
 	for _, g := range s.groups {
 		if len(g.parked) > 0 {
-			s.judgeAll(g)
-			s.settleOrRelease(g)
+			s.checkParked(g)
 		}
 	}
 }
@@ -172,7 +132,7 @@ func (s *shard) tickLeft(g *group, now time.Time) time.Duration {
 // flush sends the frames after the cursor to all streams of the group.
 func (s *shard) flush(g *group) {
 	g.flushed = int64(time.Since(s.epoch))
-	if s.crowded(g) {
+	if s.congested(g) {
 		s.delayed = append(s.delayed, g)
 		return
 	}
@@ -188,22 +148,35 @@ func (s *shard) flush(g *group) {
 	}
 	s.sweep(g)
 	g.cursor = s.batch.next
-	s.judgeAll(g)
-	s.settleOrRelease(g)
+	s.checkParked(g)
 	// One flush is limited. The rest is sent after other groups had their turn.
-	if !g.empty() && g.log.beyond(g.cursor) {
+	if !g.empty() && g.log.end() > g.cursor {
 		g.flushed = 0
 		g.wake()
 	}
 }
 
-// crowded reports whether so many streams have just begun to wait for their peers that the reason
+// updateGroup publishes which frames the group still needs, after positions have changed, and lets
+// the log drop the others. It removes a group that has no streams left.
+func (s *shard) updateGroup(g *group) {
+	g.reached.Store(g.cursor)
+	least := g.cursor
+	for _, st := range g.parked {
+		least = min(least, st.own.next)
+	}
+	if g.least.Swap(least) != least {
+		g.log.trim()
+	}
+	s.groups.release(g)
+}
+
+// congested reports whether so many streams have just begun to wait for their peers that the reason
 // must be a busy machine. Then the whole group waits a moment, and sends more at a time. Otherwise
 // one stream after the other would be parked. Streams that have waited for longer do not count, and
 // delay no others.
-func (s *shard) crowded(g *group) bool {
+func (s *shard) congested(g *group) bool {
 	total := len(g.parked) + len(g.streams)
-	if len(g.parked)*crowdShare <= total || g.log.Backlog() > hardFactor/2*g.log.limits.Messages {
+	if len(g.parked)*congestedShare <= total || g.log.Backlog() > hardFactor/2*g.log.limits.Messages {
 		return false
 	}
 	fresh, now := 0, time.Now()
@@ -212,7 +185,7 @@ func (s *shard) crowded(g *group) bool {
 			fresh++
 		}
 	}
-	return fresh*crowdShare > total
+	return fresh*congestedShare > total
 }
 
 // sweep sends s.batch to all streams at the cursor, from the last to the first.
@@ -228,7 +201,7 @@ func (s *shard) sweep(g *group) {
 			s.drop(st, ReasonClient)
 		} else {
 			whole, rest := b.split(w)
-			g.take(st)
+			g.remove(st)
 			s.park(g, st, &progress{next: g.cursor + uint64(whole), rest: rest})
 		}
 		if i%yieldEvery == 0 {
@@ -240,6 +213,28 @@ func (s *shard) sweep(g *group) {
 	s.stats.bytes.Add(uint64(sent * len(b.bytes)))
 }
 
+// send writes as much of b as the socket accepts at once. It is a raw system call. The call never
+// blocks, so the scheduler need not know about it, and to notify it would cost a fifth of the call.
+func send(fd int32, b []byte) (int, syscall.Errno) {
+	if len(b) == 0 {
+		return 0, 0
+	}
+	for {
+		n, _, errno := unix.RawSyscall6(unix.SYS_SENDTO, uintptr(fd),
+			uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)),
+			unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, 0, 0)
+		switch errno {
+		case 0:
+			return int(n), 0
+		case unix.EINTR:
+		case unix.EAGAIN:
+			return 0, unix.EAGAIN
+		default:
+			return 0, errno
+		}
+	}
+}
+
 // overrun closes all streams at the cursor, because the log no longer has the frames that they
 // need.
 func (s *shard) overrun(g *group) {
@@ -247,16 +242,14 @@ func (s *shard) overrun(g *group) {
 		s.drop(g.streams[i], ReasonOverrun)
 	}
 	g.cursor = g.log.end()
-	s.judgeAll(g)
-	s.settleOrRelease(g)
+	s.checkParked(g)
 }
 
 // park gives a stream its own progress, and watches when its socket accepts data again.
 func (s *shard) park(g *group, st *Stream, p *progress) {
 	p.since = time.Now()
-	p.moved = p.since
+	p.lastRead = p.since
 	g.park(st, p)
-	s.parked++
 	s.stats.parked.Add(1)
 	s.poller.watchWritable(st.fd, st.slot, st.gen)
 }
@@ -287,7 +280,7 @@ func (s *shard) resume(st *Stream) {
 		st.own.next += uint64(whole)
 		st.own.rest = rest
 		if w > 0 {
-			st.own.moved = time.Now()
+			st.own.lastRead = time.Now()
 		}
 		s.stats.sends.Add(1)
 		s.stats.frames.Add(uint64(whole))
@@ -312,7 +305,7 @@ func (s *shard) sendPending(st *Stream) bool {
 				return false
 			}
 			*pending = (*pending)[w:]
-			st.own.moved = time.Now()
+			st.own.lastRead = time.Now()
 			s.stats.bytes.Add(uint64(w))
 		}
 		*pending = nil
@@ -323,46 +316,32 @@ func (s *shard) sendPending(st *Stream) bool {
 func (s *shard) unpark(st *Stream) {
 	st.group.unpark(st)
 	st.own = nil
-	s.parked--
 	s.stats.parked.Add(-1)
 }
 
-// judgeAll applies the policies to streams of the group that are too far behind, or whose peers
-// read nothing.
-func (s *shard) judgeAll(g *group) {
+// checkParked applies the policies to streams of the group that are too far behind, or whose peers
+// read nothing. Then it updates the group.
+func (s *shard) checkParked(g *group) {
 	now := time.Now()
 	for i := len(g.parked) - 1; i >= 0; i-- {
 		if i < len(g.parked) {
-			s.judge(g.parked[i], now)
+			s.applyPolicy(g.parked[i], now)
 		}
 	}
+	s.updateGroup(g)
 }
 
-func (s *shard) judge(st *Stream, now time.Time) {
-	if now.Sub(st.own.moved) >= s.cfg.stallAfter(st.policy) {
+func (s *shard) applyPolicy(st *Stream, now time.Time) {
+	switch own, cursor := st.own, st.group.cursor; {
+	case now.Sub(own.lastRead) >= s.cfg.stallAfter(st.policy):
 		s.drop(st, ReasonStalled)
-		return
-	}
-	if len(st.own.side) > st.log.limits.Bytes {
+	case len(own.side) > st.log.limits.Bytes:
 		s.drop(st, ReasonSlow)
-		return
-	}
-	if now.Sub(st.own.since) < stuckAfter || !st.log.tooFar(st.own.next, st.group.cursor) {
-		return
-	}
-	keep := 1
-	switch st.policy {
-	case Close:
+	case now.Sub(own.since) < stuckAfter || !st.log.tooFarBehind(own.next, cursor):
+		// It may still catch up.
+	case st.policy == Close:
 		s.drop(st, ReasonSlow)
-		return
-	case Gap:
-		keep = s.cfg.Keep
-	}
-	next, side, ok := st.log.skip(st.coding, st.own.next, st.group.cursor, keep, st.own.side)
-	if !ok {
+	case !s.skip(st, &own.next, &own.side, cursor):
 		s.drop(st, ReasonOverrun)
-		return
 	}
-	st.own.next, st.own.side = next, side
-	s.stats.skips[st.policy].Add(1)
 }

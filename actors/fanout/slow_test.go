@@ -17,8 +17,8 @@ func stall(s *Spec) {
 	_ = s.Conn.(*net.TCPConn).SetWriteBuffer(8 << 10)
 }
 
-// pump appends frames of one kilobyte until the condition is true.
-func (h *harness) pump(from int, until func() bool) (next int) {
+// appendUntil appends frames of one kilobyte until the condition is true.
+func (h *harness) appendUntil(from int, until func() bool) (next int) {
 	h.t.Helper()
 	deadline := time.Now().Add(20 * time.Second)
 	for !until() {
@@ -28,7 +28,7 @@ func (h *harness) pump(from int, until func() bool) (next int) {
 			time.Sleep(time.Millisecond)
 		}
 		if time.Now().After(deadline) {
-			h.t.Fatal("pumped for too long")
+			h.t.Fatal("appended for too long")
 		}
 	}
 	return from
@@ -69,7 +69,7 @@ func TestSlowStreamIsClosedAndOthersAreNot(t *testing.T) {
 		})
 		var reason Reason
 		closed := false
-		end := h.pump(0, func() bool {
+		end := h.appendUntil(0, func() bool {
 			select {
 			case reason = <-slow.closed:
 				closed = true
@@ -94,7 +94,7 @@ func TestSlowStreamSkips(t *testing.T) {
 				_ = slow.conn.SetReadBuffer(4 << 10)
 				const end = 2000
 				sent := 0
-				h.pump(0, func() bool { sent++; return sent > end })
+				h.appendUntil(0, func() bool { sent++; return sent > end })
 				slow.expect("hello")
 				gaps := 0
 				for next := 0; next < end; {
@@ -125,7 +125,7 @@ func TestSlowStreamSkips(t *testing.T) {
 	}
 }
 
-func TestStalledStreamIsCut(t *testing.T) {
+func TestStalledStreamIsClosed(t *testing.T) {
 	for _, portable := range []bool{false, true} {
 		t.Run(fmt.Sprintf("portable=%v", portable), func(t *testing.T) {
 			cfg := DefaultConfig()
@@ -135,7 +135,7 @@ func TestStalledStreamIsCut(t *testing.T) {
 			p := h.connect(stall)
 			_ = p.conn.SetReadBuffer(4 << 10)
 			var reason Reason
-			h.pump(0, func() bool {
+			h.appendUntil(0, func() bool {
 				select {
 				case reason = <-p.closed:
 					return true
@@ -164,7 +164,7 @@ func TestFlood(t *testing.T) {
 		for _, p := range busy {
 			p.stream.Close(nil, ReasonKicked)
 		}
-		loops := int32(max(1, len(h.engine.detached.loops())))
+		loops := int32(max(1, len(h.engine.loops)-1))
 		wait.Until(t, "all are held", func() bool { return held.waiting.Load() == loops })
 		event := numbered(1, 1000).Chunk.Data()
 		for range limit/len(event) + 100 {

@@ -34,9 +34,9 @@ type Spec struct {
 	Started func(*Stream)
 }
 
-// opening returns the stream's first bytes.
-func (s *Spec) opening() []byte {
-	bytes := make([]byte, 0, len(s.Head)+len(s.First)+aroundChunk)
+// firstBytes returns the stream's first bytes.
+func (s *Spec) firstBytes() []byte {
+	bytes := make([]byte, 0, len(s.Head)+len(s.First)+chunkOverhead)
 	return coding(s.Chunked).append(append(bytes, s.Head...), s.First)
 }
 
@@ -44,7 +44,7 @@ func (s *Spec) opening() []byte {
 // from any goroutine, never block, and do nothing once the stream has ended.
 type Stream struct {
 	// Static after construction.
-	loop   loop
+	loop   *loop
 	log    *Log
 	owner  Owner
 	policy Policy
@@ -65,19 +65,14 @@ type Stream struct {
 	conn   *connWriter
 }
 
-// loop is a goroutine that writes streams: a shard, or the portable one.
-type loop interface {
-	post(command)
-}
-
 // progress is the position of a stream that is not as far as its group.
 type progress struct {
-	next  uint64 // ordinal of the first frame that was not sent, not even in part
-	rest  []byte // rest of an event that was sent in part; has to be sent before anything else
-	side  []byte // events for this stream alone, sent after rest
-	since time.Time
-	moved time.Time // when the peer last read something
-	early []command // commands from before the stream joined its loop; nothing else is set then
+	next     uint64    // ordinal of the first frame that was not sent, not even in part
+	rest     []byte    // rest of an event that was sent in part; has to be sent before anything else
+	side     []byte    // events for this stream alone, sent after rest
+	since    time.Time // when the stream was parked
+	lastRead time.Time // when the peer last read something
+	early    []command // commands from before the stream joined its loop; nothing else is set then
 }
 
 // postpone keeps a command for a stream that has not joined its loop yet. It returns false if the
@@ -103,32 +98,6 @@ func (s *Stream) joined(g *group) []command {
 	return early
 }
 
-// command is what another goroutine asks a loop to do.
-type command struct {
-	stream  *Stream
-	kind    commandKind
-	bytes   []byte
-	from    uint64
-	ttl     time.Duration
-	expires time.Time
-	reason  Reason
-	events  uint32
-	slot    int32
-	gen     uint32
-	list    chan<- []*Stream
-}
-
-type commandKind uint8
-
-const (
-	cmdJoin   commandKind = iota // the stream joins at ordinal from; bytes are not sent yet
-	cmdSend                      // bytes for this stream alone
-	cmdClose                     // close after bytes are sent
-	cmdReady                     // the poller got events for (slot, gen)
-	cmdWriter                    // a portable stream's connection was closed
-	cmdList                      // send all streams to list
-)
-
 // Send sends one rendered event to this stream alone, between two events of the log. The bytes must
 // not be changed afterwards. If more bytes wait for the stream than its log may hold, the stream is
 // closed with ReasonSlow.
@@ -145,13 +114,10 @@ func (s *Stream) Send(event []byte) {
 	s.loop.post(command{kind: cmdSend, stream: s, bytes: event})
 }
 
-// take notes that the loop has taken an event from Send.
-func (s *Stream) take(event []byte) { s.waiting.Add(-int32(len(event))) }
-
-// Close ends the stream for the given reason. Before that, it sends farewell, if the socket accepts
+// Close ends the stream for the given reason. Before that, it sends lastEvent, if the socket accepts
 // it at once.
-func (s *Stream) Close(farewell []byte, r Reason) {
-	s.loop.post(command{kind: cmdClose, stream: s, bytes: s.coding.renderLast(farewell, r), reason: r})
+func (s *Stream) Close(lastEvent []byte, r Reason) {
+	s.loop.post(command{kind: cmdClose, stream: s, bytes: s.coding.renderLast(lastEvent, r), reason: r})
 }
 
 // Reason says why a stream ended. Metrics and logs use the same words.
@@ -162,7 +128,7 @@ const (
 	ReasonSlow                   // it fell too far behind, and its policy is Close
 	ReasonStalled                // it read nothing for too long
 	ReasonOverrun                // the log no longer has the frames that it needs
-	ReasonSpoke                  // it sent bytes after its request
+	ReasonSentData               // it sent bytes after its request
 	ReasonExpired                // its time to live is over
 	ReasonKicked                 // somebody with the right to do so closed it
 	ReasonLost                   // its room could not be reached any more
@@ -181,8 +147,7 @@ func (r Reason) String() string {
 	}[r]
 }
 
-// final reports whether the stream has ended for good, so that its client has no reason to
-// reconnect.
+// final reports whether the end of the stream is final, so that its client should not reconnect.
 func (r Reason) final() bool {
 	return r == ReasonExpired || r == ReasonKicked || r == ReasonReplaced || r == ReasonEnded
 }

@@ -2,34 +2,15 @@ package fanout
 
 import "golang.org/x/sys/unix"
 
-// do executes a command.
-func (s *shard) do(c *command) {
-	switch c.kind {
-	case cmdJoin:
-		s.join(c)
-	case cmdSend:
-		if !c.stream.postpone(c) {
-			c.stream.take(c.bytes)
-			s.sendAlone(c.stream, c.bytes)
-		}
-	case cmdClose:
-		if !c.stream.postpone(c) {
-			s.farewell(c.stream, c.bytes, c.reason)
-		}
-	case cmdReady:
-		s.ready(c.slot, c.gen, c.events)
-	case cmdList:
-		c.list <- s.list()
-	}
-}
+func (s *shard) discard(st *Stream) { closeFD(st.fd) }
 
 // join adds a stream. Until now only the goroutine that called Engine.Add has written to its
 // connection.
 func (s *shard) join(c *command) {
 	st := c.stream
-	g := s.groups.of(st, c.from, s.inbox.postDirty)
+	g := s.groups.of(st, c.from)
 	early := st.joined(g)
-	s.enter(st)
+	s.assignSlot(st)
 	if err := s.poller.add(st.fd, st.slot, st.gen); err != nil {
 		st.log.Release(c.from)
 		s.drop(st, ReasonError)
@@ -47,34 +28,32 @@ func (s *shard) join(c *command) {
 	}
 	if c.from == g.cursor && len(c.bytes) == 0 {
 		g.add(st)
-		g.log.enter(g, c.from)
+		g.log.addReader(g, c.from)
 	} else {
 		s.park(g, st, &progress{next: c.from, rest: c.bytes})
-		g.log.enter(g, c.from)
+		g.log.addReader(g, c.from)
 		s.resume(st)
 	}
-	for i := range early {
-		s.do(&early[i])
-	}
-	s.settleOrRelease(g)
-	if g.log.beyond(g.cursor) {
+	s.do(early)
+	s.updateGroup(g)
+	if g.log.end() > g.cursor {
 		g.wake()
 	}
 }
 
 // enter gives a stream its slot. Each slot belongs to one shard: slot modulo the number of shards
 // is the index of the shard.
-func (s *shard) enter(st *Stream) {
+func (s *shard) assignSlot(st *Stream) {
 	if n := len(s.free); n > 0 {
 		st.slot = s.free[n-1]
 		s.free = s.free[:n-1]
 	} else {
 		s.table = append(s.table, nil)
-		st.slot = int32((len(s.table)-1)*s.count + s.index)
+		st.slot = int32((len(s.table)-1)*s.cfg.Shards + s.index)
 	}
 	s.gen++
 	st.gen = s.gen
-	s.table[int(st.slot)/s.count] = st
+	s.table[int(st.slot)/s.cfg.Shards] = st
 	s.stats.streams.Add(1)
 }
 
@@ -99,54 +78,51 @@ func (s *shard) sendAlone(st *Stream, event []byte) {
 		return
 	default:
 		g := st.group
-		g.take(st)
+		g.remove(st)
 		s.park(g, st, &progress{next: g.cursor, rest: event[w:]})
 	}
 	s.stats.sends.Add(1)
 	s.stats.bytes.Add(uint64(w))
 }
 
-// farewell closes a stream. If the stream is not parked, it first gets the given bytes, as far as
-// its socket accepts them at once.
-func (s *shard) farewell(st *Stream, bytes []byte, r Reason) {
+// end closes a stream. If the stream is not parked, it first gets the last bytes, as far as its
+// socket accepts them at once.
+func (s *shard) end(st *Stream, last []byte, r Reason) {
 	if st.gone {
 		return
 	}
 	g := st.group
 	if st.own == nil {
-		_, _ = send(st.fd, bytes)
+		_, _ = send(st.fd, last)
 	}
 	s.drop(st, r)
-	s.settleOrRelease(g)
+	s.updateGroup(g)
 }
 
-// ready handles an event from the poller.
-func (s *shard) ready(slot int32, gen, events uint32) {
-	st := s.table[int(slot)/s.count]
-	if st == nil || st.gen != gen {
+// onConnEvent handles an event from the poller.
+func (s *shard) onConnEvent(c *command) {
+	st := s.table[int(c.slot)/s.cfg.Shards]
+	if st == nil || st.gen != c.gen {
 		return
 	}
 	g := st.group
 	switch {
-	case peerLeft(events):
+	case c.events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0:
 		s.drop(st, ReasonClient)
-	case peerSpoke(events):
-		bytes, closed := spoke(st.fd)
-		if closed {
+	case c.events&unix.EPOLLIN != 0:
+		var buf [64]byte
+		switch n, _, err := unix.Recvfrom(int(st.fd), buf[:], unix.MSG_DONTWAIT); {
+		case err == unix.EAGAIN || err == unix.EINTR:
+		case err != nil || n == 0:
 			s.drop(st, ReasonClient)
-		} else if bytes {
-			s.drop(st, ReasonSpoke)
+		default:
+			s.drop(st, ReasonSentData)
 		}
 	}
-	if !st.gone && writable(events) && st.own != nil {
+	if !st.gone && c.events&unix.EPOLLOUT != 0 && st.own != nil {
 		s.resume(st)
 	}
-	s.settleOrRelease(g)
-}
-
-func (s *shard) settleOrRelease(g *group) {
-	g.settle()
-	s.groups.release(g)
+	s.updateGroup(g)
 }
 
 // drop closes a stream's connection, and removes the stream.
@@ -161,11 +137,11 @@ func (s *shard) drop(st *Stream, r Reason) {
 		}
 		closeFD(st.fd)
 		if st.index >= 0 {
-			g.take(st)
+			g.remove(st)
 		}
 	}
 	st.gone = true
-	i := int(st.slot) / s.count
+	i := int(st.slot) / s.cfg.Shards
 	s.table[i] = nil
 	s.free = append(s.free, st.slot)
 	s.stats.streams.Add(-1)
