@@ -46,7 +46,7 @@ func (t *Turn) parts() (parts []persistence.Record) {
 	return parts
 }
 
-// Answered notes that a call was answered. The next turn deletes what is stored of it.
+// Answered records that a call was answered. The next turn deletes what is stored of it.
 func (o *Outbox) Answered(c *Call) {
 	if c == nil || c.parts == 0 {
 		return

@@ -7,10 +7,10 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// Keys under which an outbox is stored: its note, and its records, by queue and seq. All else that
-// a room stores sorts after them.
+// Keys under which an outbox is stored: its checkpoint, and its records, by queue and seq. All else
+// that a room stores sorts after them.
 const (
-	noteItem      = "o"
+	checkpointKey = "o"
 	callPrefix    = "oc"
 	eventPrefix   = "oh"
 	messagePrefix = "om"
@@ -23,7 +23,7 @@ type Part uint8
 // Parts of an outbox.
 const (
 	NoPart     Part = iota // the item does not belong to an outbox
-	Note                   // how far the sinks are, and when the room wakes for them
+	Note                   // the checkpoint: how far the sinks are, and when the room wakes for them
 	Message                // a message that a sink has not taken yet
 	HookEvent              // an event that a sink has not taken yet
 	StoredCall             // a call to another room that is not answered yet, or a part of it
@@ -32,7 +32,7 @@ const (
 // PartOf returns what the item with this key of persistence.Storage is. Number is the seq of a
 // message, and for an event or a call the number of its turn.
 func PartOf(key string) (part Part, number uint64) {
-	if key == noteItem {
+	if key == checkpointKey {
 		return Note, 0
 	}
 	for _, p := range []struct {
@@ -51,8 +51,8 @@ func PartOf(key string) (part Part, number uint64) {
 // the room's outbox would have stored if they had left one by one: those of the messages that are
 // not delivered yet. Storage is what the room stores.
 func StillToDeliver(messages []persistence.Record, storage *persistence.Storage) []persistence.Item {
-	value, _ := storage.Get(noteItem)
-	n, ok := readNote(value)
+	value, _ := storage.Get(checkpointKey)
+	n, ok := readCheckpoint(value)
 	if !ok { // everything is delivered
 		return nil
 	}
@@ -107,29 +107,29 @@ func readRecord(b []byte) (r persistence.Record, ok bool) {
 	}, true
 }
 
-// note is what an outbox stores besides its records.
-type note struct {
-	done  uint64            // newest message that was delivered or given up
+// checkpoint is what an outbox stores besides its records.
+type checkpoint struct {
+	done  uint64            // newest message that was delivered or dropped
 	wake  int64             // next check of what is left, in Unix milliseconds; 0 for never
 	retry int64             // when events are tried again after a failure, likewise; 0 for at once
 	alarm persistence.Alarm // that the behaviour has set
 }
 
-// first returns the earlier of the two alarms. It is stored as the room's alarm.
-func (n *note) first() persistence.Alarm {
+// earliestAlarm returns the earlier of the two alarms. It is stored as the room's alarm.
+func (n *checkpoint) earliestAlarm() persistence.Alarm {
 	if n.wake != 0 && (n.alarm.At == 0 || n.wake < n.alarm.At) {
 		return persistence.Alarm{At: n.wake}
 	}
 	return n.alarm
 }
 
-// A note contains retry, as its last field, only if retry is not 0.
+// A checkpoint contains retry, as its last field, only if retry is not 0.
 const (
-	noteSize      = 8 + 8 + 8 + 4
-	retryNoteSize = noteSize + 8
+	checkpointSize      = 8 + 8 + 8 + 4
+	retryCheckpointSize = checkpointSize + 8
 )
 
-func appendNote(dst []byte, n *note) []byte {
+func appendCheckpoint(dst []byte, n *checkpoint) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, n.done)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(n.wake))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(n.alarm.At))
@@ -140,12 +140,12 @@ func appendNote(dst []byte, n *note) []byte {
 	return dst
 }
 
-// readNote decodes what appendNote has encoded.
-func readNote(b []byte) (n note, ok bool) {
+// readCheckpoint decodes what appendCheckpoint has encoded.
+func readCheckpoint(b []byte) (n checkpoint, ok bool) {
 	switch len(b) {
-	case retryNoteSize:
-		n.retry = int64(binary.BigEndian.Uint64(b[noteSize:]))
-	case noteSize:
+	case retryCheckpointSize:
+		n.retry = int64(binary.BigEndian.Uint64(b[checkpointSize:]))
+	case checkpointSize:
 	default:
 		return n, false
 	}

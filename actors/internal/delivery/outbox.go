@@ -8,12 +8,12 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// Outbox has what a room still has to deliver to sinks, and stores it so that it outlasts the
-// room's owner. A message is in the room's history when it is committed. If it is still not
+// Outbox has what a room still has to deliver to sinks, and stores it so that it survives the loss
+// of the room's owner. A message is in the room's history when it is committed. If it is still not
 // delivered when it leaves the history, the turn that pushes it out stores it as an item of its
-// own. So a sink that keeps up costs nothing on disk, except for an occasional note of how far it
-// is. While something is left, the room has a second alarm. It wakes the room's next owner even if
-// the room gets no requests.
+// own. So a sink that keeps up costs nothing on disk, except for an occasional checkpoint. While
+// something is left, the room has a second alarm. It wakes the room's next owner even if the room
+// gets no requests.
 //
 // An outbox belongs to its room, like everything that the room's actor has. Its items are stored
 // beside those of the room's behaviour, which does not see them.
@@ -25,9 +25,9 @@ type Outbox struct {
 	closed bool
 
 	// As they are after all submitted turns.
-	note         note
-	noted        int // size of the item with the note, in bytes; 0 without one
-	items, bytes int // stored for the outbox
+	checkpoint      checkpoint
+	checkpointBytes int // size of the item with the checkpoint, in bytes; 0 without one
+	items, bytes    int // stored for the outbox
 }
 
 // Room is what an outbox needs from its room.
@@ -41,14 +41,14 @@ type Room struct {
 
 // Time until a room checks what is left, in milliseconds.
 const (
-	firstLook = 5_000  // after the first record
-	nextLook  = 30_000 // after each check
+	firstCheck    = 5_000  // after the first record
+	checkInterval = 30_000 // after each check
 )
 
 // Open reads the outbox from what a room has committed. It returns the storage without the items of
 // the outbox.
 func (s *Sinks) Open(room Room, c *persistence.Snapshot) (*Outbox, *persistence.Storage) {
-	o := &Outbox{room: room, sinks: s, note: note{done: c.Last.Seq, alarm: c.Alarm}}
+	o := &Outbox{room: room, sinks: s, checkpoint: checkpoint{done: c.Last.Seq, alarm: c.Alarm}}
 	if !room.Private {
 		for _, k := range s.all {
 			q := &queue{outbox: o, sink: k, prefix: eventPrefix, maxAge: maxEventAge.Milliseconds()}
@@ -64,13 +64,13 @@ func (s *Sinks) Open(room Room, c *persistence.Snapshot) (*Outbox, *persistence.
 	}
 	storage := o.readItems(c.Storage)
 	for _, q := range o.queues {
-		q.done = o.note.done
+		q.done = o.checkpoint.done
 		if q.kept > 0 {
 			q.addHistory(c.History)
 			q.committed = c.Last.Seq
 		} else {
 			q.committed = (c.Turn+1)<<eventShift - 1
-			q.waits, q.next = o.note.retry > 0 && len(q.records) > 0, o.note.retry
+			q.waits, q.next = o.checkpoint.retry > 0 && len(q.records) > 0, o.checkpoint.retry
 		}
 		if q.sink != nil {
 			q.sink.wake(room.Key)
@@ -79,7 +79,7 @@ func (s *Sinks) Open(room Room, c *persistence.Snapshot) (*Outbox, *persistence.
 			now := time.Now().UnixMilli()
 			o.retryAt(q, now, min(q.next, now+maxPause.Milliseconds()))
 		}
-		q.count()
+		q.updateCounters()
 	}
 	return o, storage
 }
@@ -87,12 +87,12 @@ func (s *Sinks) Open(room Room, c *persistence.Snapshot) (*Outbox, *persistence.
 // readItems reads the items of the outbox, and returns the storage without them.
 func (o *Outbox) readItems(storage *persistence.Storage) *persistence.Storage {
 	var keys []string
-	storage.Ascend(noteItem, func(it persistence.Item) bool {
+	storage.Ascend(checkpointKey, func(it persistence.Item) bool {
 		if it.Key >= afterItems {
 			return false
 		}
 		if len(o.queues) == 0 {
-			o.sinks.cfg.Logger.Warn("what a room has stored for sinks is dropped, as this node has none", "room", o.room.Key.Name)
+			o.sinks.cfg.Logger.Warn("dropped the stored records of a room, because this node has no sinks", "room", o.room.Key.Name)
 			o.queues = []*queue{{outbox: o, prefix: messagePrefix, kept: 1}} // takes nothing
 		}
 		keys = append(keys, it.Key)
@@ -112,10 +112,10 @@ func (o *Outbox) readItems(storage *persistence.Storage) *persistence.Storage {
 // readItem reads one item. If the item is damaged, or belongs to a sink that the node no longer
 // has, the next change deletes it.
 func (o *Outbox) readItem(it persistence.Item) {
-	if it.Key == noteItem {
-		o.noted = len(it.Key) + len(it.Value)
-		if n, ok := readNote(it.Value); ok {
-			o.note = n
+	if it.Key == checkpointKey {
+		o.checkpointBytes = len(it.Key) + len(it.Value)
+		if n, ok := readCheckpoint(it.Value); ok {
+			o.checkpoint = n
 		}
 		return
 	}
@@ -144,25 +144,25 @@ func (q *queue) addHistory(history []persistence.Record) {
 // Stored returns the items and bytes that the room stores for its outbox.
 func (o *Outbox) Stored() (items, bytes int) { return o.items, o.bytes }
 
-// Alarm returns the alarm that the behaviour has set. The room's stored alarm is the earlier of this one
-// and Wake, so the outbox keeps this one.
-func (o *Outbox) Alarm() persistence.Alarm { return o.note.alarm }
+// Alarm returns the alarm that the behaviour has set. The room's stored alarm is the earlier of
+// this one and Wake, so the outbox keeps this one.
+func (o *Outbox) Alarm() persistence.Alarm { return o.checkpoint.alarm }
 
 // Wake returns when the room has to check what is left, in Unix milliseconds; 0 for never.
-func (o *Outbox) Wake() int64 { return o.note.wake }
+func (o *Outbox) Wake() int64 { return o.checkpoint.wake }
 
-// left reports whether something is not delivered yet.
-func (o *Outbox) left() bool {
+// hasRecords reports whether something is not delivered yet.
+func (o *Outbox) hasRecords() bool {
 	return slices.ContainsFunc(o.queues, func(q *queue) bool { return len(q.records) > 0 })
 }
 
-// nextTry returns when something can be delivered if more is added to the queues, in Unix
-// milliseconds. It is 0, for at once, unless all that is left has to wait.
-func (o *Outbox) nextTry(more [][]persistence.Record) int64 {
+// nextTry returns when something can be delivered, in Unix milliseconds. It is 0, for at once,
+// unless all that is left has to wait. If plans is not nil, their new records count, too.
+func (o *Outbox) nextTry(plans []queuePlan) int64 {
 	next := int64(0)
 	for i, q := range o.queues {
 		switch {
-		case len(q.records) == 0 && (more == nil || len(more[i]) == 0):
+		case len(q.records) == 0 && (plans == nil || len(plans[i].added) == 0):
 		case !q.waits:
 			return 0
 		case next == 0 || q.next < next:
@@ -174,16 +174,16 @@ func (o *Outbox) nextTry(more [][]persistence.Record) int64 {
 
 // Sleeps reports whether the room may sleep: everything is delivered, or the rest waits for a time
 // at which the room is woken. The storage may have to be cleaned up first: see Tidy.
-func (o *Outbox) Sleeps(now int64) bool { return !o.left() || o.nextTry(nil) > now+nextLook }
+func (o *Outbox) Sleeps(now int64) bool { return !o.hasRecords() || o.nextTry(nil) > now+checkInterval }
 
 // Tidy reports whether the storage is right for a room that sleeps. If nothing is left, the outbox
 // must have no items and no time to wake. Otherwise the time to wake must be that of the next try.
 // If the storage is not right, an empty turn with Last corrects it.
 func (o *Outbox) Tidy() bool {
-	if o.left() {
-		return o.note.wake == o.nextTry(nil)
+	if o.hasRecords() {
+		return o.checkpoint.wake == o.nextTry(nil)
 	}
-	return o.items == 0 && o.note.wake == 0
+	return o.items == 0 && o.checkpoint.wake == 0
 }
 
 // Turn is what the outbox needs of a turn that is about to be committed.
@@ -204,27 +204,21 @@ type Event struct {
 	Data []byte
 }
 
-// records returns what the turn adds to each queue, or nil if that is nothing.
-func (o *Outbox) records(t *Turn) [][]persistence.Record {
-	if len(t.Messages)+len(t.Events)+len(t.Calls) == 0 {
+// recordsFor returns what the turn adds to a queue.
+func (t *Turn) recordsFor(q *queue) (records []persistence.Record) {
+	switch {
+	case q == q.outbox.calls:
+		return t.parts()
+	case q.sink == nil:
 		return nil
+	case q.kept > 0:
+		return t.Messages
 	}
-	more := make([][]persistence.Record, len(o.queues))
-	for i, q := range o.queues {
-		switch {
-		case q == o.calls:
-			more[i] = t.parts()
-		case q.sink == nil:
-		case q.kept > 0:
-			more[i] = t.Messages
-		default:
-			for j, e := range t.Events {
-				at := persistence.Position{Epoch: t.Epoch, Seq: t.Number<<eventShift + uint64(j)}
-				more[i] = append(more[i], persistence.Record{Position: at, Time: t.Now, Event: e.Name, Data: e.Data})
-			}
-		}
+	for j, e := range t.Events {
+		at := persistence.Position{Epoch: t.Epoch, Seq: t.Number<<eventShift + uint64(j)}
+		records = append(records, persistence.Record{Position: at, Time: t.Now, Event: e.Name, Data: e.Data})
 	}
-	return more
+	return records
 }
 
 // Plan is how a turn changes the outbox.
@@ -233,49 +227,53 @@ type Plan struct {
 	Items  int                 // stored for the outbox afterwards
 	Bytes  int
 
-	note    note
-	noted   int
-	added   [][]persistence.Record // by queue
-	stored  []int                  // by queue: how many more records get an item, the oldest first
-	deleted []int                  // by queue: how many obsolete items are deleted
+	checkpoint      checkpoint
+	checkpointBytes int
+	queues          []queuePlan
+}
+
+// queuePlan is how a turn changes one queue.
+type queuePlan struct {
+	added   []persistence.Record
+	stored  int // how many more records get an item, the oldest first
+	deleted int // how many obsolete items are deleted
 }
 
 // Plan computes how a turn changes the outbox. It changes nothing itself: Accept does, after the
 // turn was submitted.
 func (o *Outbox) Plan(t *Turn) Plan {
-	p := Plan{Change: t.Change, note: o.note, noted: o.noted, Items: o.items, Bytes: o.bytes}
-	p.note.alarm = t.Alarm
+	p := Plan{Change: t.Change, checkpoint: o.checkpoint, checkpointBytes: o.checkpointBytes, Items: o.items, Bytes: o.bytes}
+	p.checkpoint.alarm = t.Alarm
 	if len(o.queues) == 0 {
 		return p
 	}
-	more := o.records(t)
-	p.added = more
-	left := o.left() || slices.ContainsFunc(more, func(m []persistence.Record) bool { return len(m) > 0 })
-	due := p.note.wake != 0 && p.note.wake <= t.Now
-	soon := t.Now + nextLook
-	look := max(soon, o.nextTry(more))
-	switch {
-	case left && p.note.wake == 0:
-		p.note.wake = t.Now + firstLook
-	case left && (due || p.note.wake > look || look > soon):
-		p.note.wake = look
-	case !left && (due || t.Last):
-		p.note.wake = 0
+	left := o.hasRecords()
+	p.queues = make([]queuePlan, len(o.queues))
+	for i, q := range o.queues {
+		p.queues[i].added = t.recordsFor(q)
+		left = left || len(p.queues[i].added) > 0
 	}
-	p.compose(o)
+	due := p.checkpoint.wake != 0 && p.checkpoint.wake <= t.Now
+	soon := t.Now + checkInterval
+	check := max(soon, o.nextTry(p.queues))
+	switch {
+	case left && p.checkpoint.wake == 0:
+		p.checkpoint.wake = t.Now + firstCheck
+	case left && (due || p.checkpoint.wake > check || check > soon):
+		p.checkpoint.wake = check
+	case !left && (due || t.Last):
+		p.checkpoint.wake = 0
+	}
+	p.computeChange(o)
 	return p
 }
 
-// compose computes what the turn stores.
-func (p *Plan) compose(o *Outbox) {
+// computeChange computes what the turn stores.
+func (p *Plan) computeChange(o *Outbox) {
 	var c persistence.Change
 	for i, q := range o.queues {
-		var more []persistence.Record
-		if p.added != nil {
-			more = p.added[i]
-		}
-		leaving := q.leaving(more)
-		p.stored, p.deleted = append(p.stored, len(leaving)), append(p.deleted, len(q.obsolete))
+		leaving := q.leaving(p.queues[i].added)
+		p.queues[i].stored, p.queues[i].deleted = len(leaving), len(q.obsolete)
 		for j := range leaving {
 			c.Puts = append(c.Puts, itemOf(q.prefix, &leaving[j]))
 		}
@@ -284,57 +282,57 @@ func (p *Plan) compose(o *Outbox) {
 			p.Items, p.Bytes = p.Items-1, p.Bytes-it.bytes
 		}
 	}
-	given := p.Change
-	if given == nil {
-		given = new(persistence.Change)
+	own := p.Change
+	if own == nil {
+		own = new(persistence.Change)
 	}
-	moved, alarmed := p.note.wake != o.note.wake, given.Alarm != nil
-	if len(c.Puts)+len(c.Deletes) == 0 && !moved && !given.Clear && !(alarmed && p.noted > 0) {
+	moved, alarmSet := p.checkpoint.wake != o.checkpoint.wake, own.Alarm != nil
+	if len(c.Puts)+len(c.Deletes) == 0 && !moved && !own.Clear && !(alarmSet && p.checkpointBytes > 0) {
 		return
 	}
-	if given.Clear { // this deletes the items of the outbox, too, so they are written again
-		c.Deletes, p.noted, p.Items, p.Bytes = nil, 0, 0, 0
+	if own.Clear { // this deletes the items of the outbox, too, so they are written again
+		c.Deletes, p.checkpointBytes, p.Items, p.Bytes = nil, 0, 0, 0
 		c.Puts = append(c.Puts, o.storedItems()...)
 	}
 	for _, it := range c.Puts {
 		p.Items, p.Bytes = p.Items+1, p.Bytes+len(it.Key)+len(it.Value)
 	}
-	p.rewriteNote(o, &c)
-	if moved || alarmed {
-		first := p.note.first()
+	p.writeCheckpoint(o, &c)
+	if moved || alarmSet {
+		first := p.checkpoint.earliestAlarm()
 		c.Alarm = &first
 	}
-	c.Clear = given.Clear
-	c.Puts, c.Deletes = append(c.Puts, given.Puts...), append(c.Deletes, given.Deletes...)
+	c.Clear = own.Clear
+	c.Puts, c.Deletes = append(c.Puts, own.Puts...), append(c.Deletes, own.Deletes...)
 	slices.SortFunc(c.Puts, func(a, b persistence.Item) int { return strings.Compare(a.Key, b.Key) })
 	slices.Sort(c.Deletes)
 	p.Change = &c
 }
 
-// rewriteNote stores the note as it is after the turn. If the room need not wake for its outbox,
-// the note is deleted instead.
-func (p *Plan) rewriteNote(o *Outbox, c *persistence.Change) {
-	if p.noted > 0 {
-		p.Items, p.Bytes = p.Items-1, p.Bytes-p.noted
+// writeCheckpoint stores the checkpoint as it is after the turn. If the room need not wake for its
+// outbox, the checkpoint is deleted instead.
+func (p *Plan) writeCheckpoint(o *Outbox, c *persistence.Change) {
+	if p.checkpointBytes > 0 {
+		p.Items, p.Bytes = p.Items-1, p.Bytes-p.checkpointBytes
 	}
 	switch {
-	case p.note.wake != 0:
-		p.note.retry = 0
+	case p.checkpoint.wake != 0:
+		p.checkpoint.retry = 0
 		for _, q := range o.queues {
 			switch {
 			case q.kept > 0:
-				p.note.done = q.done
+				p.checkpoint.done = q.done
 			case q.waits:
-				p.note.retry = q.next
+				p.checkpoint.retry = q.next
 			}
 		}
-		it := persistence.Item{Key: noteItem, Value: appendNote(nil, &p.note)}
+		it := persistence.Item{Key: checkpointKey, Value: appendCheckpoint(nil, &p.checkpoint)}
 		c.Puts = append(c.Puts, it)
-		p.noted = len(it.Key) + len(it.Value)
-		p.Items, p.Bytes = p.Items+1, p.Bytes+p.noted
-	case p.noted > 0:
-		c.Deletes = append(c.Deletes, noteItem)
-		p.noted = 0
+		p.checkpointBytes = len(it.Key) + len(it.Value)
+		p.Items, p.Bytes = p.Items+1, p.Bytes+p.checkpointBytes
+	case p.checkpointBytes > 0:
+		c.Deletes = append(c.Deletes, checkpointKey)
+		p.checkpointBytes = 0
 	}
 }
 
@@ -350,25 +348,21 @@ func (o *Outbox) storedItems() (items []persistence.Item) {
 
 // Accept applies a plan whose turn was submitted.
 func (o *Outbox) Accept(p *Plan) {
-	o.note, o.noted, o.items, o.bytes = p.note, p.noted, p.Items, p.Bytes
+	o.checkpoint, o.checkpointBytes, o.items, o.bytes = p.checkpoint, p.checkpointBytes, p.Items, p.Bytes
 	for i, q := range o.queues {
-		var more []persistence.Record
-		if p.added != nil {
-			more = p.added[i]
-		}
-		q.add(more, p.stored[i])
-		q.obsolete = slices.Delete(q.obsolete, 0, p.deleted[i])
+		q.add(p.queues[i].added, p.queues[i].stored)
+		q.obsolete = slices.Delete(q.obsolete, 0, p.queues[i].deleted)
 		grown := q.bytes - int(q.counted.bytes)
-		q.count()
-		o.bound(q, grown)
+		q.updateCounters()
+		o.applyLimits(q, grown)
 	}
 }
 
-// bound applies the limits for a queue that has just grown, and for the whole node. If too much
-// waits on the node, the rooms with the longest queues are asked to give up records. Until they
-// have done so, an eighth more may wait. Beyond that, this room gives up as much as its queue has
+// applyLimits applies the limits for a queue that has just grown, and for the whole node. If too much
+// waits on the node, the rooms with the longest queues are asked to drop records. Until they
+// have done so, an eighth more may wait. Beyond that, this room drops as much as its queue has
 // grown.
-func (o *Outbox) bound(q *queue, grown int) {
+func (o *Outbox) applyLimits(q *queue, grown int) {
 	if q.sink == nil || o.closed {
 		return
 	}
@@ -381,11 +375,11 @@ func (o *Outbox) bound(q *queue, grown int) {
 	}
 }
 
-// shrink gives up the oldest records until the queue has at most that many bytes.
-func (o *Outbox) shrink(q *queue, most int) {
-	if n := q.shrink(most); n > 0 {
-		q.count()
-		q.sink.lost(n, o.sinks.cfg.Logger)
+// shrink drops the oldest records until the queue has at most that many bytes.
+func (o *Outbox) shrink(q *queue, limit int) {
+	if n := q.shrink(limit); n > 0 {
+		q.updateCounters()
+		q.sink.countDropped(n, o.sinks.cfg.Logger)
 	}
 }
 
@@ -418,12 +412,12 @@ func (o *Outbox) delivered(q *queue, err error) {
 		return
 	}
 	now := time.Now().UnixMilli()
-	done, givenUp := q.settle(err, now)
+	done, dropped := q.finish(err, now)
 	q.sink.delivered.Add(float64(done))
-	q.sink.dropped.Add(int64(givenUp))
-	q.count()
-	if givenUp > 0 {
-		o.sinks.cfg.Logger.Warn("records given up, as their sink has not taken them", "room", o.room.Key.Name, "sink", q.sink.name, "records", givenUp)
+	q.sink.dropped.Add(int64(dropped))
+	q.updateCounters()
+	if dropped > 0 {
+		o.sinks.cfg.Logger.Warn("dropped records that their sink did not accept", "room", o.room.Key.Name, "sink", q.sink.name, "records", dropped)
 	}
 	if err == nil || q.failures+q.busy == 0 {
 		o.deliver(q)
@@ -438,7 +432,7 @@ func (o *Outbox) delivered(q *queue, err error) {
 // retryAt makes a queue wait until a time, in Unix milliseconds, and then deliver again.
 func (o *Outbox) retryAt(q *queue, now, at int64) {
 	q.waits, q.next = true, at
-	// No timer is due at once, for the same reason as those of package room.
+	// With fake time and the race detector, a timer that is due at once would crash Go's runtime.
 	q.timer = time.AfterFunc(time.Duration(max(1, at-now))*time.Millisecond, func() {
 		o.room.Do(func() {
 			q.waits = false
@@ -451,7 +445,7 @@ func (o *Outbox) retryAt(q *queue, now, at int64) {
 func (o *Outbox) Sleep() {
 	for _, q := range o.queues {
 		if q.sink != nil && len(q.records) > 0 {
-			q.sink.sleep(o.room.Key, rest{int64(q.bytes), time.UnixMilli(q.next)})
+			q.sink.sleep(o.room.Key, sleepingRoom{int64(q.bytes), time.UnixMilli(q.next)})
 		}
 	}
 }
@@ -460,7 +454,7 @@ func (o *Outbox) Sleep() {
 func (o *Outbox) Close() {
 	o.closed = true
 	for _, q := range o.queues {
-		q.count()
+		q.updateCounters()
 		if q.timer != nil {
 			q.timer.Stop()
 		}

@@ -14,45 +14,45 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// nowhere is a sink that does nothing. The tests take records from the queues themselves.
-type nowhere struct{ name string }
+// nullSink is a sink that does nothing. The tests take records from the queues themselves.
+type nullSink struct{ name string }
 
 // Deliver implements Sink.
-func (*nowhere) Deliver(persistence.RoomKey, []persistence.Record, func(error)) {}
+func (*nullSink) Deliver(persistence.RoomKey, []persistence.Record, func(error)) {}
 
 func openSinks() *Sinks {
 	return NewSinks(Config{
-		Messages: &nowhere{"messages"}, Events: &nowhere{"events"}, MaxBytes: 1 << 40,
+		Messages: &nullSink{"messages"}, Events: &nullSink{"events"}, MaxBytes: 1 << 40,
 		Pause: func(error) time.Duration { return 0 }, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 
-// model is a room's outbox, with a store that keeps what is committed, and sinks that note what
+// model is a room's outbox, with a store that keeps what is committed, and sinks that record what
 // they get.
 type model struct {
 	t       *testing.T
 	rand    *rand.Rand
 	history int
 
-	stored  persistence.Snapshot // what is committed
-	sinks   *Sinks
-	outbox  *Outbox
-	alarm   persistence.Alarm
-	user    int // items of the behaviour
-	now     int64
-	got     []uint64 // seqs that the sink of messages got
-	heard   []int    // events that the sink of events got
-	made    int      // events so far
-	events  []int    // those of committed turns
-	pending []onItsWay
-	sent    [2][]persistence.Record // by queue: records that are being delivered
+	stored    persistence.Snapshot // what is committed
+	sinks     *Sinks
+	outbox    *Outbox
+	alarm     persistence.Alarm
+	user      int // items of the behaviour
+	now       int64
+	got       []uint64 // seqs that the sink of messages got
+	gotEvents []int    // events that the sink of events got
+	made      int      // events so far
+	events    []int    // those of committed turns
+	pending   []pendingTurn
+	sent      [2][]persistence.Record // by queue: records that are being delivered
 
-	most    int             // bytes that may wait in the queue of messages; 0 for no limit
-	givenUp map[uint64]bool // messages that were given up; they may arrive late, or never
+	limit   int             // bytes that may wait in the queue of messages; 0 for no limit
+	dropped map[uint64]bool // messages that were dropped; they may arrive late, or never
 }
 
-// onItsWay is a turn that is not committed yet.
-type onItsWay struct {
+// pendingTurn is a turn that is not committed yet.
+type pendingTurn struct {
 	turn   persistence.Turn
 	alarm  persistence.Alarm
 	items  int   // stored after it
@@ -62,7 +62,7 @@ type onItsWay struct {
 // load starts again from what is committed, as after a crash.
 func (m *model) load() {
 	m.pending, m.sent = nil, [2][]persistence.Record{}
-	maps.DeleteFunc(m.givenUp, func(seq uint64, _ bool) bool { return seq > m.stored.Last.Seq })
+	maps.DeleteFunc(m.dropped, func(seq uint64, _ bool) bool { return seq > m.stored.Last.Seq })
 	if m.outbox != nil {
 		m.outbox.Close()
 	}
@@ -115,30 +115,30 @@ func (m *model) act(messages, events int, change *persistence.Change, last bool)
 	t.Alarm = m.alarm
 	p := m.outbox.Plan(&t)
 	m.outbox.Accept(&p)
-	m.pending = append(m.pending, onItsWay{persistence.Turn{Records: t.Messages, Change: p.Change}, m.alarm, m.user + p.Items, made})
+	m.pending = append(m.pending, pendingTurn{persistence.Turn{Records: t.Messages, Change: p.Change}, m.alarm, m.user + p.Items, made})
 	m.shrink()
-	if m.outbox.left() && m.outbox.Wake() <= m.now {
-		m.t.Fatal("nobody would look after what is left")
+	if m.outbox.hasRecords() && m.outbox.Wake() <= m.now {
+		m.t.Fatal("records are left, but the room has no time to wake")
 	}
 }
 
-// shrink gives up messages if too many wait.
+// shrink drops messages if too many wait.
 func (m *model) shrink() {
 	q := m.outbox.queues[0]
-	if m.most == 0 || q.bytes <= m.most {
+	if m.limit == 0 || q.bytes <= m.limit {
 		return
 	}
 	before := slices.Clone(q.records)
-	n := q.shrink(m.most)
+	n := q.shrink(m.limit)
 	for _, r := range before[q.sent : q.sent+n] {
-		m.givenUp[r.Seq] = true
+		m.dropped[r.Seq] = true
 	}
 	bytes := 0
 	for i := range q.records {
 		bytes += sizeOf(&q.records[i])
 	}
 	if len(q.records) != len(before)-n || bytes != q.bytes || q.stored > len(q.records) {
-		m.t.Fatalf("%d of %d given up: %d left, %d of them stored, %d bytes, counted %d", n, len(before), len(q.records), q.stored, bytes, q.bytes)
+		m.t.Fatalf("%d of %d dropped: %d left, %d of them stored, %d bytes, counted %d", n, len(before), len(q.records), q.stored, bytes, q.bytes)
 	}
 }
 
@@ -179,20 +179,20 @@ func (m *model) deliver(chance float64) {
 		err := errors.New("lost")
 		// A failed delivery may have sent some.
 		for _, r := range records[:m.rand.IntN(len(records)+1)] {
-			m.note(i, r)
+			m.record(i, r)
 		}
 		if m.rand.Float64() < chance {
 			err = nil
 			for _, r := range records {
-				m.note(i, r)
+				m.record(i, r)
 			}
 		}
-		q.settle(err, m.now)
+		q.finish(err, m.now)
 		m.sent[i] = nil
 	}
 }
 
-func (m *model) note(queue int, r persistence.Record) {
+func (m *model) record(queue int, r persistence.Record) {
 	if queue == 0 {
 		if want := fmt.Sprintf(`{"n":%d}`, r.Seq); string(r.Data) != want || r.Event != "e" || r.Epoch != 1 {
 			m.t.Fatalf("delivered %v %q %s", r.Position, r.Event, r.Data)
@@ -204,15 +204,15 @@ func (m *model) note(queue int, r persistence.Record) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	m.heard = append(m.heard, n)
+	m.gotEvents = append(m.gotEvents, n)
 }
 
-// check checks that everything that is committed was delivered, except for what was given up, and
-// that first copies came in order.
+// check checks that everything that is committed was delivered, except for what was dropped, and
+// that first deliveries came in order.
 func (m *model) check() {
 	next := uint64(1)
 	for _, seq := range m.got {
-		for m.givenUp[next] && next < seq {
+		for m.dropped[next] && next < seq {
 			next++
 		}
 		switch {
@@ -222,33 +222,33 @@ func (m *model) check() {
 			m.t.Fatalf("message %d was delivered before %d", seq, next)
 		}
 	}
-	for m.givenUp[next] {
+	for m.dropped[next] {
 		next++
 	}
 	if next != m.stored.Last.Seq+1 {
 		m.t.Fatalf("messages to %d delivered, of %d", next-1, m.stored.Last.Seq)
 	}
-	var heard []int
-	for _, n := range m.heard {
-		if !slices.Contains(heard, n) {
-			heard = append(heard, n)
+	var gotEvents []int
+	for _, n := range m.gotEvents {
+		if !slices.Contains(gotEvents, n) {
+			gotEvents = append(gotEvents, n)
 		}
 	}
-	if !slices.Equal(heard, m.events) {
-		m.t.Fatalf("events %v, want %v", heard, m.events)
+	if !slices.Equal(gotEvents, m.events) {
+		m.t.Fatalf("events %v, want %v", gotEvents, m.events)
 	}
 }
 
 // TestOutboxModel makes a room publish, crash, and deliver to sinks that fail, in random order.
-// Every committed message has to be delivered, with first copies in order, and in the end nothing
-// may be left in storage. In every second run, too many messages wait, and some are given up.
+// Every committed message has to be delivered, with first deliveries in order, and in the end nothing
+// may be left in storage. In every second run, too many messages wait, and some are dropped.
 func TestOutboxModel(t *testing.T) {
 	for seed := range uint64(400) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			m := &model{t: t, rand: r, history: 1 + r.IntN(5), now: 1000, givenUp: make(map[uint64]bool)}
+			m := &model{t: t, rand: r, history: 1 + r.IntN(5), now: 1000, dropped: make(map[uint64]bool)}
 			if m.sinks = openSinks(); seed%2 == 1 {
-				m.most = 200 + r.IntN(1000)
+				m.limit = 200 + r.IntN(1000)
 			}
 			m.stored.Storage = persistence.NewStorage(nil)
 			m.load()

@@ -27,7 +27,7 @@ type queue struct {
 	sent      int                  // records at the beginning that are being delivered
 	sentBytes int                  // of those
 	committed uint64               // newest seq that may be delivered
-	done      uint64               // newest seq that is delivered or given up
+	done      uint64               // newest seq that is delivered or dropped
 	obsolete  []storedItem         // items to delete
 
 	failures int   // deliveries in a row that failed
@@ -37,10 +37,10 @@ type queue struct {
 	next     int64 // time of the next try, in Unix milliseconds
 	timer    *time.Timer
 
-	counted   backlog      // what the sink's counters contain of this queue
-	known     bool         // in the sink's list of queues
-	droppable atomic.Int64 // bytes that could be given up
-	told      bool         // guarded by the sink's mu; was asked to shrink, and has not done so yet
+	counted    backlog      // what the sink's counters contain of this queue
+	listed     bool         // in the sink's list of queues
+	droppable  atomic.Int64 // bytes that could be dropped
+	mustShrink bool         // guarded by the sink's mu; was asked to shrink, and has not done so yet
 }
 
 // Limits for what a room keeps while a sink does not take it.
@@ -88,11 +88,10 @@ func (q *queue) add(more []persistence.Record, stored int) {
 func (q *queue) leaving(more []persistence.Record) []persistence.Record {
 	rest := q.records[q.stored:]
 	newest := uint64(0)
-	if list := more; len(list) > 0 || len(rest) > 0 {
-		if len(list) == 0 {
-			list = rest
-		}
-		newest = list[len(list)-1].Seq
+	if len(more) > 0 {
+		newest = more[len(more)-1].Seq
+	} else if len(rest) > 0 {
+		newest = rest[len(rest)-1].Seq
 	}
 	old := func(list []persistence.Record) int {
 		n := 0
@@ -108,11 +107,11 @@ func (q *queue) leaving(more []persistence.Record) []persistence.Record {
 	return slices.Concat(rest[:n], more[:m])
 }
 
-// shrink gives up the oldest records that are not being delivered, until the queue has at most that
-// many bytes. It returns how many records it has given up.
-func (q *queue) shrink(most int) int {
+// shrink drops the oldest records that are not being delivered, until the queue has at most that
+// many bytes. It returns how many records it has dropped.
+func (q *queue) shrink(limit int) int {
 	n, bytes := 0, q.bytes
-	for bytes > most && q.sent+n < len(q.records) {
+	for bytes > limit && q.sent+n < len(q.records) {
 		bytes -= sizeOf(&q.records[q.sent+n])
 		n++
 	}
@@ -139,23 +138,23 @@ func (q *queue) remove(from, n int) {
 	clear(q.records[:n])
 	if q.records = q.records[n:]; len(q.records) == 0 {
 		q.records = nil
-	} else if first := q.records[0].Seq; from == 0 && q.kept > 0 && first > q.done { // those in between were given up
+	} else if first := q.records[0].Seq; from == 0 && q.kept > 0 && first > q.done { // those in between were dropped
 		q.done = first - 1
 	}
 }
 
-// take returns the records to deliver now, or nil. They count as being delivered until settle. The
+// take returns the records to deliver now, or nil. They count as being delivered until finish. The
 // slice belongs to the sink.
 func (q *queue) take() []persistence.Record {
 	if q.sent > 0 || q.waits {
 		return nil
 	}
-	most := MaxDelivery
+	limit := MaxDelivery
 	if q.repeat > 0 {
-		most = q.repeat
+		limit = q.repeat
 	}
 	n, bytes := 0, 0
-	for n < len(q.records) && n < most && q.records[n].Seq <= q.committed {
+	for n < len(q.records) && n < limit && q.records[n].Seq <= q.committed {
 		size := sizeOf(&q.records[n])
 		if n > 0 && bytes+size > maxDeliveryBytes {
 			break
@@ -170,9 +169,9 @@ func (q *queue) take() []persistence.Record {
 	return slices.Clone(q.records[:n])
 }
 
-// settle handles the result of a delivery. It returns how many records were delivered, and how many
-// were given up.
-func (q *queue) settle(err error, now int64) (delivered, givenUp int) {
+// finish handles the result of a delivery. It returns how many records were delivered, and how many
+// were dropped.
+func (q *queue) finish(err error, now int64) (delivered, dropped int) {
 	n := q.sent
 	q.sent, q.sentBytes = 0, 0
 	if errors.Is(err, ErrBusy) {
@@ -185,19 +184,19 @@ func (q *queue) settle(err error, now int64) (delivered, givenUp int) {
 		q.remove(0, n)
 		return n, 0
 	}
-	for givenUp < n && (errors.Is(err, ErrRefused) || q.maxAge > 0 && q.records[givenUp].Time+q.maxAge <= now) {
-		givenUp++
+	for dropped < n && (errors.Is(err, ErrRefused) || q.maxAge > 0 && q.records[dropped].Time+q.maxAge <= now) {
+		dropped++
 	}
-	q.remove(0, givenUp)
-	if givenUp == n {
+	q.remove(0, dropped)
+	if dropped == n {
 		q.failures = 0
 		return 0, n
 	}
 	q.failures++
 	if q.maxAge > 0 {
-		q.repeat = n - givenUp
+		q.repeat = n - dropped
 	}
-	return 0, givenUp
+	return 0, dropped
 }
 
 // pause returns how long the queue waits after a delivery that failed, or for which the sink was
@@ -213,9 +212,9 @@ func (q *queue) pause(asked time.Duration, now int64) time.Duration {
 	return pause/2 + rand.N(pause/2)
 }
 
-// count updates the sink's counters with what waits in the queue. After the outbox is closed, that
-// is nothing.
-func (q *queue) count() {
+// updateCounters updates the sink's counters with what waits in the queue. After the outbox is
+// closed, that is nothing.
+func (q *queue) updateCounters() {
 	if q.sink == nil {
 		return
 	}
@@ -225,11 +224,11 @@ func (q *queue) count() {
 		now, droppable = backlog{}, 0
 	}
 	q.droppable.Store(int64(droppable))
-	if !q.known && droppable >= smallQueue {
-		q.known = true
+	if !q.listed && droppable >= smallQueue {
+		q.listed = true
 		q.sink.add(q)
-	} else if q.known && ended {
-		q.known = false
+	} else if q.listed && ended {
+		q.listed = false
 		q.sink.remove(q)
 	}
 	q.sink.waiting.Add(now.records - q.counted.records)

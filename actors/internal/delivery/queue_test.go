@@ -28,8 +28,8 @@ func TestFullQueueIsCheap(t *testing.T) {
 	q.add(numbered(1, n), 0)
 	q.committed = n
 	records := q.take()
-	given := slices.Clone(records)
-	most, seq := q.bytes, uint64(n)
+	own := slices.Clone(records)
+	limit, seq := q.bytes, uint64(n)
 	more := numbered(1, 1)
 	if allocs := testing.AllocsPerRun(1000, func() {
 		seq++
@@ -38,22 +38,22 @@ func TestFullQueueIsCheap(t *testing.T) {
 			t.Fatal("something is to be stored that the history keeps")
 		}
 		q.add(more, 0)
-		if q.shrink(most) != 1 {
-			t.Fatal("nothing was given up")
+		if q.shrink(limit) != 1 {
+			t.Fatal("nothing was dropped")
 		}
 	}); allocs >= 1 {
 		t.Errorf("%v allocations for each message that takes another one's place", allocs)
 	}
-	if !slices.EqualFunc(records, given, func(a, b persistence.Record) bool { return a.Position == b.Position }) {
-		t.Error("messages with the sink were moved")
+	if !slices.EqualFunc(records, own, func(a, b persistence.Record) bool { return a.Position == b.Position }) {
+		t.Error("messages that are being delivered were moved")
 	}
-	q.settle(nil, 0)
-	if len(q.records) != n-len(given) || q.records[0].Seq != seq-uint64(len(q.records))+1 || q.done != q.records[0].Seq-1 {
+	q.finish(nil, 0)
+	if len(q.records) != n-len(own) || q.records[0].Seq != seq-uint64(len(q.records))+1 || q.done != q.records[0].Seq-1 {
 		t.Errorf("%d messages from %d are left, done is %d", len(q.records), q.records[0].Seq, q.done)
 	}
 }
 
-// TestBusySink checks that nothing is given up because a sink is busy, however often that happens.
+// TestBusySink checks that nothing is dropped because a sink is busy, however often that happens.
 func TestBusySink(t *testing.T) {
 	q := &queue{prefix: eventPrefix, maxAge: 1, committed: 1}
 	q.add(numbered(1, 1), 0)
@@ -62,8 +62,8 @@ func TestBusySink(t *testing.T) {
 		if q.take() == nil {
 			t.Fatal("nothing to deliver")
 		}
-		if delivered, givenUp := q.settle(busy, 1000); delivered+givenUp+q.failures != 0 {
-			t.Fatalf("busy %d times: delivered %d, given up %d, failed %d", n, delivered, givenUp, q.failures)
+		if delivered, dropped := q.finish(busy, 1000); delivered+dropped+q.failures != 0 {
+			t.Fatalf("busy %d times: delivered %d, dropped %d, failed %d", n, delivered, dropped, q.failures)
 		}
 		if pause := q.pause(0, 1000); pause < firstRetry/2 || pause > lastRetry {
 			t.Fatalf("busy %d times: again after %s", n, pause)
@@ -86,7 +86,7 @@ func TestEventsAreTriedForDays(t *testing.T) {
 			q.add(numbered(3, 3), 0)
 			q.records[2].Time = maxEventAge.Milliseconds()
 		}
-		if _, givenUp := q.settle(broken, now); givenUp > 0 {
+		if _, dropped := q.finish(broken, now); dropped > 0 {
 			break
 		}
 		pause := q.pause(0, now)
@@ -99,16 +99,16 @@ func TestEventsAreTriedForDays(t *testing.T) {
 		now += pause.Milliseconds()
 	}
 	if now < maxEventAge.Milliseconds() || tries < 20 || tries > 100 || len(q.records) != 1 {
-		t.Errorf("given up after %s and %d tries, %d events left", time.Duration(now)*time.Millisecond, tries, len(q.records))
+		t.Errorf("dropped after %s and %d tries, %d events left", time.Duration(now)*time.Millisecond, tries, len(q.records))
 	}
 	q.take()
-	if _, givenUp := q.settle(fmt.Errorf("gone: %w", ErrRefused), now); givenUp != 1 || len(q.records) > 0 {
-		t.Errorf("refused: %d given up", givenUp)
+	if _, dropped := q.finish(fmt.Errorf("gone: %w", ErrRefused), now); dropped != 1 || len(q.records) > 0 {
+		t.Errorf("refused: %d dropped", dropped)
 	}
 }
 
-// TestLevel checks that the largest queues shrink to one size, and no more than necessary.
-func TestLevel(t *testing.T) {
+// TestShrinkTarget checks that the largest queues shrink to one size, and no more than necessary.
+func TestShrinkTarget(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 2000 {
 		sizes, sum := make([]int, r.IntN(20)), 0
@@ -117,7 +117,7 @@ func TestLevel(t *testing.T) {
 			sum += sizes[i]
 		}
 		excess := 1 + r.IntN(sum+100)
-		level := levelOf(sizes, excess)
+		level := shrinkTarget(sizes, excess)
 		freed := func(level int) (n int) {
 			for _, size := range sizes {
 				n += max(0, size-level)
@@ -130,15 +130,15 @@ func TestLevel(t *testing.T) {
 	}
 }
 
-// TestNotes decodes notes of outboxes, also one from before events could wait.
-func TestNotes(t *testing.T) {
-	n := note{done: 1, wake: 2, alarm: persistence.Alarm{At: 3, Retry: 4}}
+// TestCheckpoints decodes checkpoints of outboxes, also one from before events could wait.
+func TestCheckpoints(t *testing.T) {
+	n := checkpoint{done: 1, wake: 2, alarm: persistence.Alarm{At: 3, Retry: 4}}
 	old := []byte("\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x04")
-	if got, ok := readNote(old); !ok || got != n {
+	if got, ok := readCheckpoint(old); !ok || got != n {
 		t.Errorf("got %+v, %t", got, ok)
 	}
 	n.retry = 5
-	if got, ok := readNote(appendNote(nil, &n)); !ok || got != n {
+	if got, ok := readCheckpoint(appendCheckpoint(nil, &n)); !ok || got != n {
 		t.Errorf("got %+v, %t", got, ok)
 	}
 }

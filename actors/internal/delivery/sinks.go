@@ -96,38 +96,38 @@ type sink struct {
 	waiting atomic.Int64 // records
 	bytes   atomic.Int64 // of those
 	failing atomic.Int64 // rooms whose newest delivery failed
-	dropped atomic.Int64 // records given up since the start
+	dropped atomic.Int64 // records dropped since the start
 
 	metrics           *metricset.Set
 	delivered, failed prometheus.Counter
 
-	mu       sync.Mutex
-	queues   map[*queue]struct{}          // guarded by mu; have been larger than smallQueue
-	told     int                          // guarded by mu; queues that still have to shrink
-	sleeping map[persistence.RoomKey]rest // guarded by mu; rooms that sleep with records left
-	asleep   int64                        // guarded by mu; bytes that these rooms have stored
-	swept    time.Time                    // guarded by mu; last cleanup of sleeping
-	logged   time.Time                    // guarded by mu; last log line about lost records
-	unlogged int                          // guarded by mu; records lost since then
+	mu        sync.Mutex
+	queues    map[*queue]struct{}                  // guarded by mu; have been larger than smallQueue
+	shrinking int                                  // guarded by mu; queues that still have to shrink
+	sleeping  map[persistence.RoomKey]sleepingRoom // guarded by mu; rooms that sleep with records left
+	asleep    int64                                // guarded by mu; bytes that these rooms have stored
+	swept     time.Time                            // guarded by mu; last cleanup of sleeping
+	logged    time.Time                            // guarded by mu; last log line about lost records
+	unlogged  int                                  // guarded by mu; records lost since then
 }
 
-// rest is what a sleeping room has stored for a sink.
-type rest struct {
+// sleepingRoom is what a sleeping room has stored for a sink.
+type sleepingRoom struct {
 	bytes int64
 	until time.Time // when the room is woken for it
 }
 
-func newSink(name string, to Sink, most int64) *sink {
+func newSink(name string, to Sink, limit int64) *sink {
 	k := &sink{
-		name: name, sink: to, max: most,
-		queues: make(map[*queue]struct{}), sleeping: make(map[persistence.RoomKey]rest),
+		name: name, sink: to, max: limit,
+		queues: make(map[*queue]struct{}), sleeping: make(map[persistence.RoomKey]sleepingRoom),
 	}
 	set := metricset.NewLabelled("sinks", prometheus.Labels{"sink": name})
 	k.metrics = set
 	k.delivered = set.Counter("delivered_total", "Records delivered to a sink.")
 	k.failed = set.Counter("failed_deliveries_total", "Deliveries to a sink that failed and were, or will be, repeated.")
 	number := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
-	set.CounterFunc("dropped_total", "Records given up: too many waited, the sink refused them, or did not take them in time.", number(&k.dropped))
+	set.CounterFunc("dropped_total", "Records dropped because too many waited, or because the sink refused them or did not accept them in time.", number(&k.dropped))
 	set.Gauge("waiting", "Records of rooms awake on this node that are not delivered.", number(&k.waiting))
 	set.Gauge("waiting_bytes", "Bytes of the records that are not delivered.", number(&k.bytes))
 	set.Gauge("failing_rooms", "Rooms whose newest delivery failed.", number(&k.failing))
@@ -142,29 +142,29 @@ func (k *sink) excess() int64 {
 	return k.bytes.Load() + asleep - k.max
 }
 
-// wakeSlack is how late a sleeping room may wake.
-const wakeSlack = time.Minute
+// maxWakeDelay is how late a sleeping room may wake.
+const maxWakeDelay = time.Minute
 
-// sleep notes how much a room has stored that goes to sleep.
-func (k *sink) sleep(room persistence.RoomKey, r rest) {
+// sleep records how much a room has stored when it goes to sleep.
+func (k *sink) sleep(room persistence.RoomKey, r sleepingRoom) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.asleep += r.bytes - k.sleeping[room].bytes
 	k.sleeping[room] = r
 	now := time.Now()
-	if now.Sub(k.swept) < wakeSlack {
+	if now.Sub(k.swept) < maxWakeDelay {
 		return
 	}
 	k.swept = now
 	for other, r := range k.sleeping {
-		if r.until.Add(wakeSlack).Before(now) { // it should be awake, so another node owns it now
+		if r.until.Add(maxWakeDelay).Before(now) { // it should be awake, so another node owns it now
 			k.asleep -= r.bytes
 			delete(k.sleeping, other)
 		}
 	}
 }
 
-// wake removes what sleep has noted, because a room that is awake counts its records itself.
+// wake removes what sleep has recorded, because a room that is awake counts its records itself.
 func (k *sink) wake(room persistence.RoomKey) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -184,51 +184,51 @@ func (k *sink) add(q *queue) {
 
 // remove removes the queue of a room that ends.
 func (k *sink) remove(q *queue) {
-	k.heard(q)
+	k.shrinkStarted(q)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.queues, q)
 }
 
-// heard notes that a queue begins to shrink.
-func (k *sink) heard(q *queue) {
+// shrinkStarted records that a queue begins to shrink.
+func (k *sink) shrinkStarted(q *queue) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if q.told {
-		q.told = false
-		k.told--
+	if q.mustShrink {
+		q.mustShrink = false
+		k.shrinking--
 	}
 }
 
-// shrink asks the longest queues to give up their oldest records, until an eighth of the limit is
+// shrink asks the longest queues to drop their oldest records, until an eighth of the limit is
 // free again. It does nothing while queues that it has asked before still have to shrink.
 func (k *sink) shrink() {
 	excess := int(k.excess() + k.max/8)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.told > 0 {
+	if k.shrinking > 0 {
 		return
 	}
 	sizes := make([]int, 0, len(k.queues))
 	for q := range k.queues {
 		sizes = append(sizes, int(q.droppable.Load()))
 	}
-	most := levelOf(sizes, excess)
+	limit := shrinkTarget(sizes, excess)
 	for q := range k.queues {
-		if int(q.droppable.Load()) > most {
-			q.told = true
-			k.told++
+		if int(q.droppable.Load()) > limit {
+			q.mustShrink = true
+			k.shrinking++
 			q.outbox.room.Do(func() {
-				k.heard(q)
-				q.outbox.shrink(q, q.sentBytes+most)
+				k.shrinkStarted(q)
+				q.outbox.shrink(q, q.sentBytes+limit)
 			})
 		}
 	}
 }
 
-// levelOf returns the size to which the largest queues have to shrink, so that all together lose
+// shrinkTarget returns the size to which the largest queues have to shrink, so that all together lose
 // excess bytes. It sorts the sizes.
-func levelOf(sizes []int, excess int) int {
+func shrinkTarget(sizes []int, excess int) int {
 	slices.SortFunc(sizes, func(a, b int) int { return b - a })
 	sum := 0
 	for i, size := range sizes {
@@ -240,17 +240,17 @@ func levelOf(sizes []int, excess int) int {
 	return 0
 }
 
-// lossesEvery is the minimum time between two log lines about lost records.
-const lossesEvery = time.Minute
+// dropLogInterval is the minimum time between two log lines about lost records.
+const dropLogInterval = time.Minute
 
-// lost counts records that were given up because too many waited.
-func (k *sink) lost(n int, log *slog.Logger) {
+// countDropped counts records that were dropped because too many waited.
+func (k *sink) countDropped(n int, log *slog.Logger) {
 	k.dropped.Add(int64(n))
 	k.mu.Lock()
 	k.unlogged += n
 	n = k.unlogged
 	now := time.Now()
-	due := now.Sub(k.logged) >= lossesEvery
+	due := now.Sub(k.logged) >= dropLogInterval
 	if due {
 		k.logged, k.unlogged = now, 0
 	}

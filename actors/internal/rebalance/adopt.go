@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	adoptTimeout  = 3 * time.Second // until a room is owned
-	followTimeout = time.Second     // until its last replica is up to date after that
-	followLook    = 20 * time.Millisecond
-	moveLook      = 5 * time.Millisecond
+	adoptTimeout        = 3 * time.Second // until a room is owned
+	catchUpTimeout      = time.Second     // until its last replica is up to date after that
+	catchUpPollInterval = 20 * time.Millisecond
+	movePollInterval    = 5 * time.Millisecond
 )
 
 // Adopt takes over rooms of which another node, or this one, has replicas. This node owns each room
@@ -97,10 +97,8 @@ func (r *Rebalancer) establish(ctx context.Context, ring uint64, rooms []persist
 func (r *Rebalancer) beginMove(ctx context.Context) bool {
 	for r.moving.Add(1) > int64(r.cfg.Replicas.Moves()) {
 		r.moving.Add(-1)
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, movePollInterval) {
 			return false
-		case <-time.After(moveLook):
 		}
 	}
 	return true
@@ -129,29 +127,18 @@ func (r *Rebalancer) establishOne(ctx context.Context, key persistence.RoomKey) 
 	}
 	// Most replicas have the room. The others get some time to catch up, because it may take long
 	// until the room is used.
-	look := time.NewTicker(followLook)
-	defer look.Stop()
-	for waited := time.Duration(0); waited < followTimeout && !own.CaughtUp(); waited += followLook {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
-			return true
+	for end := time.Now().Add(catchUpTimeout); time.Now().Before(end) && !own.CaughtUp(); {
+		if !sleep(ctx, catchUpPollInterval) {
+			break
 		}
 	}
 	return true
 }
 
-// adopter is the owner of a room that nobody uses.
+// adopter is the replica.Owner of a room that nobody uses.
 type adopter struct{ owned, deposed chan struct{} }
 
-// Owned implements replica.Owner.
-func (a *adopter) Owned(replication.Owned) { close(a.owned) }
-
-// Committed implements replica.Owner.
+func (a *adopter) Owned(replication.Owned)         { close(a.owned) }
 func (a *adopter) Committed(replication.Committed) {}
-
-// Confirmed implements replica.Owner.
 func (a *adopter) Confirmed(replication.Confirmed) {}
-
-// Deposed implements replica.Owner.
-func (a *adopter) Deposed(replication.Reason) { close(a.deposed) }
+func (a *adopter) Deposed(replication.Reason)      { close(a.deposed) }

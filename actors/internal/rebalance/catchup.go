@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	pullLimit    = 128         // replicas in a page
-	digestsLimit = 1024        // digests in a page
-	pullBytes    = 1 << 20     // of records and stored items in a page, approximately
-	pullTime     = time.Second // for reading a page, approximately
-	pullAgain    = 3 * time.Second
+	pullLimit         = 128         // replicas in a page
+	digestsLimit      = 1024        // digests in a page
+	pullBytes         = 1 << 20     // of records and stored items in a page, approximately
+	pullTime          = time.Second // for reading a page, approximately
+	pullRetryInterval = 3 * time.Second
 )
 
 // catchUp brings the replicas of all rooms that this learner will hold up to date with those of the
@@ -36,33 +36,31 @@ func (r *Rebalancer) catchUp(ctx context.Context, v *cluster.View) bool {
 }
 
 // pullAll gets all rooms of one holder that match the request, page by page.
-func (r *Rebalancer) pullAll(ctx context.Context, holder string, ask *rpc.Pull) bool {
+func (r *Rebalancer) pullAll(ctx context.Context, holder string, req *rpc.Pull) bool {
 	for {
-		ask.Digests = ask.Digests && r.storesMore(holder, ask)
-		page, ok := r.pull(ctx, holder, ask)
+		req.Digests = req.Digests && r.storesMore(holder, req)
+		page, ok := r.pull(ctx, holder, req)
 		if !ok {
 			return false
 		}
-		pace := time.NewTimer(paceOf(len(page.Replicas)))
-		if !r.storeAll(ctx, holder, ask, page.Replicas) {
+		next := time.Now().Add(moveDuration(len(page.Replicas)))
+		if !r.storeAll(ctx, holder, req, page.Replicas) {
 			return false
 		}
 		if page.Next == nil {
 			return true
 		}
-		ask.After = page.Next
-		select {
-		case <-ctx.Done():
+		req.After = page.Next
+		if !sleep(ctx, time.Until(next)) {
 			return false
-		case <-pace.C:
 		}
 	}
 }
 
 // storesMore reports whether this node has a replica of any room of the holder that is not in the
 // earlier pages. Otherwise digests are of no use.
-func (r *Rebalancer) storesMore(holder string, ask *rpc.Pull) bool {
-	w := walk{store: r.cfg.Store, from: startOf(ask), wanted: func(key persistence.RoomKey) bool {
+func (r *Rebalancer) storesMore(holder string, req *rpc.Pull) bool {
+	w := walk{store: r.cfg.Store, from: startOf(req), wanted: func(key persistence.RoomKey) bool {
 		return r.cfg.Place.Owner(key) == holder
 	}}
 	found, err := w.page(1)
@@ -72,7 +70,7 @@ func (r *Rebalancer) storesMore(holder string, ask *rpc.Pull) bool {
 // storeAll stores the replicas of a page. If the page has only digests, storeAll gets the contents
 // of the replicas that differ from what is on disk here. It reports whether all are on disk before
 // ctx ended.
-func (r *Rebalancer) storeAll(ctx context.Context, holder string, ask *rpc.Pull, replicas []*rpc.Replicate) bool {
+func (r *Rebalancer) storeAll(ctx context.Context, holder string, req *rpc.Pull, replicas []*rpc.Replicate) bool {
 	var work sync.WaitGroup
 	differs := make([]bool, len(replicas))
 	for i, m := range replicas {
@@ -80,7 +78,7 @@ func (r *Rebalancer) storeAll(ctx context.Context, holder string, ask *rpc.Pull,
 		message, err := m.Message()
 		t, ok := message.(replication.Transfer)
 		if err = cmp.Or(err, key.Validate()); err != nil || !ok {
-			r.cfg.Logger.Error("a copied room is not understood", "holder", holder, "err", err)
+			r.cfg.Logger.Error("could not decode a replica from another node", "holder", holder, "err", err)
 			continue
 		}
 		work.Go(func() {
@@ -100,7 +98,7 @@ func (r *Rebalancer) storeAll(ctx context.Context, holder string, ask *rpc.Pull,
 			rooms = append(rooms, m.Room)
 		}
 	}
-	contents := &rpc.Pull{Ring: ask.Ring, After: ask.After, Limit: pullLimit}
+	contents := &rpc.Pull{Ring: req.Ring, After: req.After, Limit: pullLimit}
 	for contents.Rooms = range slices.Chunk(rooms, pullLimit) {
 		if !r.pullAll(ctx, holder, contents) {
 			return false
@@ -120,20 +118,18 @@ type request struct {
 }
 
 // pull requests one page until it arrives.
-func (r *Rebalancer) pull(ctx context.Context, holder string, ask *rpc.Pull) (*rpc.Pulled, bool) {
-	ask.Number = r.requests.Add(1)
-	q := &request{holder, ask.Ring, ask.After.Key(), ask.Number, make(chan *rpc.Pulled, 1)}
+func (r *Rebalancer) pull(ctx context.Context, holder string, req *rpc.Pull) (*rpc.Pulled, bool) {
+	req.Number = r.requests.Add(1)
+	q := &request{holder, req.Ring, req.After.Key(), req.Number, make(chan *rpc.Pulled, 1)}
 	r.requested.Store(q)
-	again := time.NewTicker(pullAgain)
-	defer again.Stop()
 	for {
-		r.cfg.Send(holder, rpc.ToReplicaOf(ask))
+		r.cfg.Send(holder, rpc.ToReplicaOf(req))
 		select {
 		case <-ctx.Done():
 			return nil, false
 		case page := <-q.arrived:
 			return page, true
-		case <-again.C:
+		case <-time.After(pullRetryInterval):
 		}
 	}
 }
@@ -163,7 +159,7 @@ func (r *Rebalancer) Pulls(learner string, m *rpc.Pull) {
 		}
 		page, err := r.page(v, next, learner, m)
 		if err != nil {
-			r.cfg.Logger.Error("rooms not read for a learner", "learner", learner, "err", err)
+			r.cfg.Logger.Error("could not read the rooms for a learner", "learner", learner, "err", err)
 			return
 		}
 		about := m.After.Key()
@@ -176,7 +172,7 @@ func (r *Rebalancer) Pulls(learner string, m *rpc.Pull) {
 
 // promoted returns the ring with all its learners as holders.
 func promoted(r *cluster.Ring) (*cluster.Ring, error) {
-	members := append([]cluster.Member(nil), r.Members()...)
+	members := slices.Clone(r.Members())
 	for i := range members {
 		if members[i].State == cluster.StateLearner {
 			members[i].State = cluster.StateFull

@@ -13,11 +13,11 @@ import (
 
 // Limits for how fast rooms move, so that disks and network are free for those who publish.
 const (
-	moveRate    = 5000 // rooms a second that a node offers, or copies
-	offerWindow = 1024 // rooms offered and not yet adopted
-	offerBatch  = 128  // rooms in a message
-	offerAgain  = 500 * time.Millisecond
-	offerPage   = 128 // rooms read from disk at once
+	moveRate           = 5000 // rooms a second that a node offers, or copies
+	offerWindow        = 1024 // rooms offered and not yet adopted
+	offerBatch         = 128  // rooms in a message
+	offerRetryInterval = 500 * time.Millisecond
+	offerPage          = 128 // rooms read from disk at once
 )
 
 // offers are the rooms that were offered and not yet adopted.
@@ -25,17 +25,14 @@ type offers struct {
 	progress chan struct{} // gets a token when some were adopted
 
 	mu      sync.Mutex
-	waiting map[persistence.RoomKey]func() // guarded by mu; called on adoption; may be nil
+	waiting map[persistence.RoomKey]func(persistence.RoomKey) // guarded by mu; called on adoption; may be nil
 }
 
 func (o *offers) add(page []persistence.RoomKey, then func(persistence.RoomKey)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, key := range page {
-		o.waiting[key] = nil
-		if then != nil {
-			o.waiting[key] = func() { then(key) }
-		}
+		o.waiting[key] = then
 	}
 }
 
@@ -51,7 +48,7 @@ func (o *offers) take(rooms []persistence.RoomKey) int {
 			n++
 		}
 		if then != nil {
-			then()
+			then(key)
 		}
 	}
 	select {
@@ -84,19 +81,19 @@ func (o *offers) clear() {
 func (r *Rebalancer) offer(ctx context.Context, wanted func(persistence.RoomKey) bool, then func(persistence.RoomKey)) bool {
 	defer r.pending.Store(0)
 	defer r.offers.clear()
-	again := time.NewTicker(offerAgain)
+	again := time.NewTicker(offerRetryInterval)
 	defer again.Stop()
 	w := walk{store: r.cfg.Store, wanted: wanted}
 	for {
 		for r.offers.count() < offerWindow && !w.ended {
 			page, err := w.page(offerPage)
 			if err != nil {
-				r.cfg.Logger.Error("rooms not read for hand-over", "err", err)
+				r.cfg.Logger.Error("could not read the rooms to hand over", "err", err)
 				return false
 			}
 			r.offers.add(page, then)
-			r.propose(page)
-			if !paced(ctx, len(page)) {
+			r.sendOffers(page)
+			if !sleep(ctx, moveDuration(len(page))) {
 				return false
 			}
 		}
@@ -108,14 +105,14 @@ func (r *Rebalancer) offer(ctx context.Context, wanted func(persistence.RoomKey)
 		case <-ctx.Done():
 			return false
 		case <-again.C:
-			r.propose(r.offers.rooms())
+			r.sendOffers(r.offers.rooms())
 		case <-r.offers.progress:
 		}
 	}
 }
 
-// propose asks the owners of the rooms to adopt them.
-func (r *Rebalancer) propose(rooms []persistence.RoomKey) {
+// sendOffers asks the owners of the rooms to adopt them.
+func (r *Rebalancer) sendOffers(rooms []persistence.RoomKey) {
 	ring := r.cfg.Place.version()
 	byOwner := make(map[string][]persistence.RoomKey)
 	for _, key := range rooms {
@@ -134,24 +131,22 @@ func (r *Rebalancer) propose(rooms []persistence.RoomKey) {
 	}
 }
 
-// Adopted notes rooms that their new owner has made safe.
+// Adopted records that the new owner of the rooms has made them safe.
 func (r *Rebalancer) Adopted(ring uint64, rooms []persistence.RoomKey) {
 	if ring == r.cfg.Place.version() {
 		r.moved.Add(uint64(r.offers.take(rooms)))
 	}
 }
 
-// paceOf returns how long n rooms have to take at moveRate.
-func paceOf(n int) time.Duration { return time.Duration(n) * time.Second / moveRate }
+// moveDuration returns how long n rooms have to take at moveRate.
+func moveDuration(n int) time.Duration { return time.Duration(n) * time.Second / moveRate }
 
-// paced waits for that time. It returns false if ctx ended.
-func paced(ctx context.Context, n int) bool {
-	timer := time.NewTimer(paceOf(n))
-	defer timer.Stop()
+// sleep waits, and returns false if ctx ended before.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-timer.C:
+	case <-time.After(d):
 		return true
 	}
 }

@@ -67,11 +67,11 @@ func (p *Placement) ReplicaSets(key persistence.RoomKey) []replication.ReplicaSe
 	if v == nil {
 		return nil
 	}
-	configs := make([]replication.ReplicaSet, 0, len(v.Rings))
+	sets := make([]replication.ReplicaSet, 0, len(v.Rings))
 	for _, r := range v.Rings {
-		configs = append(configs, replicaSetOf(r, key, v.Replicas))
+		sets = append(sets, replicaSetOf(r, key, v.Replicas))
 	}
-	return configs
+	return sets
 }
 
 // replicaSetOf returns the room's replica set in one ring.

@@ -45,10 +45,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Rebalancer moves rooms when the ring changes. Every holder of an older ring that still counts
-// offers the rooms that it stores to their new owners. These make each room safe in its new replica
-// set. Then the holder reports that it is done. A learner copies the replicas that it will hold.
-// When no older ring counts any more, each node deletes the replicas that do not belong to it.
+// Rebalancer moves rooms when the ring changes, as the package comment describes.
 type Rebalancer struct {
 	// Static after construction.
 	cfg     Config
@@ -72,14 +69,15 @@ func New(cfg Config) *Rebalancer {
 	return &Rebalancer{
 		cfg: cfg, stop: make(chan struct{}),
 		serving: make(chan struct{}, 8),
-		offers:  offers{waiting: make(map[persistence.RoomKey]func()), progress: make(chan struct{}, 1)},
+		offers:  offers{waiting: make(map[persistence.RoomKey]func(persistence.RoomKey)), progress: make(chan struct{}, 1)},
 	}
 }
 
+// Open starts the rebalancer.
 func (r *Rebalancer) Open() { r.work.Go(r.run) }
 
-// Close stops the hand-over. The nodes that are there after that begin it again. The follower and
-// the transport have to be closed first, so that nothing new arrives.
+// Close stops the hand-over; the remaining nodes begin it again. The caller must first stop all
+// sources of new views and messages.
 func (r *Rebalancer) Close() {
 	close(r.stop)
 	r.work.Wait()
@@ -118,8 +116,8 @@ func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	// A node that is about to hold rooms, or to come back, keeps what it has, because it will need
 	// most of it.
 	if len(v.Rings) == 1 && self != nil && self.Holds() {
-		stray := func(key persistence.RoomKey) bool { return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) }
-		r.offer(ctx, stray, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) })
+		obsolete := func(key persistence.RoomKey) bool { return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) }
+		r.offer(ctx, obsolete, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) })
 	}
 }
 
