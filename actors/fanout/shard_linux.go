@@ -142,7 +142,8 @@ func (s *shard) flush(g *group) {
 	}
 	if !g.log.read(&s.batch, g.coding, g.cursor, toEnd, maxFlush) {
 		if s.batch.lost {
-			s.overrun(g)
+			s.overrun(g, g.log.end())
+			s.checkParked(g)
 		}
 		return
 	}
@@ -236,13 +237,12 @@ func send(fd int32, b []byte) (int, syscall.Errno) {
 }
 
 // overrun closes all streams at the cursor, because the log no longer has the frames that they
-// need.
-func (s *shard) overrun(g *group) {
+// need. The group continues at next.
+func (s *shard) overrun(g *group, next uint64) {
 	for i := len(g.streams) - 1; i >= 0; i-- {
 		s.drop(g.streams[i], ReasonOverrun)
 	}
-	g.cursor = g.log.end()
-	s.checkParked(g)
+	g.cursor = next
 }
 
 // park gives a stream its own progress, and watches when its socket accepts data again.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -198,4 +200,28 @@ type holder struct {
 func (h *holder) StreamClosed(Reason) {
 	h.waiting.Add(1)
 	<-h.let
+}
+
+// TestJoinAfterOverrun adds a stream after the log has dropped frames that an older stream still
+// needs. The older stream must be closed, and must not continue after a gap.
+func TestJoinAfterOverrun(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("streams are detached on Linux only")
+	}
+	cfg := DefaultConfig()
+	cfg.Shards = 1
+	h := newHarness(t, cfg)
+	older, held := h.connect(nil), &holder{let: make(chan struct{})}
+	h.connect(func(s *Spec) { s.Owner = held }).stream.Close(nil, ReasonKicked)
+	wait.Until(t, "the shard is blocked", func() bool { return held.waiting.Load() == 1 })
+	frames := hardFactor*h.log.limits.Messages + 1
+	for n := range frames {
+		h.append(n)
+	}
+	newer := h.connect(nil)
+	close(held.let)
+	h.append(frames)
+	newer.expect("hello")
+	newer.expect(strconv.Itoa(frames))
+	older.expectClosed(ReasonOverrun)
 }

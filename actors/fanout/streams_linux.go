@@ -24,7 +24,7 @@ func (s *shard) join(c *command) {
 		g.cursor = s.batch.next
 	}
 	if c.from > g.cursor {
-		g.cursor = c.from
+		s.overrun(g, c.from)
 	}
 	if c.from == g.cursor && len(c.bytes) == 0 {
 		g.add(st)
