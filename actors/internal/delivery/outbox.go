@@ -52,7 +52,7 @@ func (s *Sinks) Open(room Room, c *persistence.Snapshot) (*Outbox, *persistence.
 	if !room.Private {
 		for _, k := range s.all {
 			q := &queue{outbox: o, sink: k, prefix: eventPrefix, maxAge: maxEventAge.Milliseconds()}
-			if k.sink == s.cfg.Messages {
+			if k.name == messagesName {
 				q.prefix, q.kept, q.maxAge = messagePrefix, uint64(room.History), 0
 			}
 			o.queues = append(o.queues, q)

@@ -169,3 +169,24 @@ func TestCallsInParts(t *testing.T) {
 		t.Errorf("%d calls are left: %.50q", len(left), left)
 	}
 }
+
+// sinkFunc is a sink whose values can't be compared.
+type sinkFunc func([]persistence.Record)
+
+func (f sinkFunc) Deliver(_ persistence.RoomKey, r []persistence.Record, _ func(error)) { f(r) }
+
+// TestOneSinkForBoth uses one function as the sink of messages and of events. It must get each once.
+func TestOneSinkForBoth(t *testing.T) {
+	var got []string
+	sink := sinkFunc(func(r []persistence.Record) { got = append(got, r[0].Event) })
+	sinks := NewSinks(Config{Messages: sink, Events: sink, MaxBytes: 1 << 20})
+	o, _ := sinks.Open(Room{History: 10}, &persistence.Snapshot{})
+	defer o.Close()
+	message := persistence.Record{Position: persistence.Position{Epoch: 1, Seq: 1}, Event: "message"}
+	plan := o.Plan(&Turn{Number: 1, Epoch: 1, Messages: []persistence.Record{message}, Events: []Event{{Name: "event"}}})
+	o.Accept(&plan)
+	o.Deliver(1, 1)
+	if want := []string{"message", "event"}; !slices.Equal(got, want) {
+		t.Errorf("the sink got %q, want %q", got, want)
+	}
+}

@@ -54,11 +54,14 @@ type Info struct {
 	Waiting, Bytes, Failing, Dropped int64
 }
 
+// messagesName is the name of the sink Config.Messages.
+const messagesName = "messages"
+
 // NewSinks returns the sinks of a node.
 func NewSinks(cfg Config) *Sinks {
 	s := &Sinks{cfg: cfg}
 	if cfg.Messages != nil {
-		s.all = append(s.all, newSink("messages", cfg.Messages, cfg.MaxBytes))
+		s.all = append(s.all, newSink(messagesName, cfg.Messages, cfg.MaxBytes))
 	}
 	if cfg.Events != nil {
 		s.all = append(s.all, newSink("hooks", cfg.Events, cfg.MaxBytes))
