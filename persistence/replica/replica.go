@@ -21,16 +21,17 @@ type replica struct {
 
 	mu sync.Mutex
 	// Guarded by mu.
-	core    *replication.Core   // nil while it is being read from disk
-	queue   []replication.Input // inputs that came while the core was read
-	steps   []replication.Input // inputs of the present step; empty between steps
-	to      []string            // nodes that get the next message; empty between steps
-	owner   *Ownership          // nil while no code at this node owns the room or wants to
-	deleted func(error)         // called after the deletion from disk; nil if there is none
-	usedAt  time.Time
-	memory  int  // bytes that were reported to the budget
-	ticking bool // it gets the next tick
-	removed bool // no longer in memory: the caller has to find the room's new replica
+	core      *replication.Core   // nil while it is being read from disk
+	queue     []replication.Input // inputs that came while the core was read
+	steps     []replication.Input // inputs of the present step; empty between steps
+	to        []string            // nodes that get the next message; empty between steps
+	owner     *Ownership          // nil while no code at this node owns the room or wants to
+	deleted   func(error)         // called after the deletion from disk; nil if there is none
+	afterLoad func()              // called when the core was read, or could not be read; may be nil
+	usedAt    time.Time
+	memory    int  // bytes that were reported to the budget
+	ticking   bool // it gets the next tick
+	removed   bool // no longer in memory: the caller has to find the room's new replica
 }
 
 // Ownership is a room that code at this node owns, or wants to own. Any goroutine may call its
@@ -296,6 +297,14 @@ func (r *replica) load() {
 	for _, in := range queue {
 		r.step(in)
 	}
+	r.loadEnded()
+}
+
+func (r *replica) loadEnded() {
+	if f := r.afterLoad; f != nil {
+		r.afterLoad = nil
+		f()
+	}
 }
 
 // read returns what the disk holds of a room. If the data is too damaged to be read, nobody knows
@@ -327,6 +336,7 @@ func (s *Set) failLoad(r *replica, reason replication.Reason) {
 	owner := r.owner
 	r.owner = nil
 	r.shard.removeLocked(r)
+	r.loadEnded()
 	r.mu.Unlock()
 	r.shard.mu.Unlock()
 	if owner != nil {

@@ -229,27 +229,37 @@ const storePollInterval = 5 * time.Millisecond
 func (s *Set) Moves() int { return s.cfg.Budget.Moves() }
 
 // Forget deletes this node's replica of a room from disk, and then calls done, under a lock. If the
-// replica is in use or still being read from disk, or if the ring counts on it, Forget deletes
+// replica is in use or can't be read from disk, or if the ring counts on it, Forget deletes
 // nothing and done gets ErrInUse. The caller has to know that the members hold the room.
 func (s *Set) Forget(key persistence.RoomKey, done func(error)) {
 	s.with(key, func(r *replica) {
-		if r.core == nil || !r.core.Removable() || r.owner != nil || r.deleted != nil {
-			done(ErrInUse)
+		if r.core == nil && r.afterLoad == nil {
+			r.afterLoad = func() { r.forget(done) }
 			return
 		}
-		r.deleted = func(err error) {
-			if err == nil {
-				s.metrics.forgotten.Inc()
-			}
-			r.removed = true // the core has data that is no longer on disk
-			r.countMemory()
-			done(err)
-		}
-		if err := s.cfg.Committer.Insist(persistence.Write{Room: key, Forget: true}, r); err != nil {
-			r.deleted = nil
-			done(err)
-		}
+		r.forget(done)
 	})
+}
+
+// forget begins to delete the replica from disk, unless it is in use.
+func (r *replica) forget(done func(error)) {
+	s := r.set
+	if r.core == nil || !r.core.Removable() || r.owner != nil || r.deleted != nil {
+		done(ErrInUse)
+		return
+	}
+	r.deleted = func(err error) {
+		if err == nil {
+			s.metrics.forgotten.Inc()
+		}
+		r.removed = true // the core has data that is no longer on disk
+		r.countMemory()
+		done(err)
+	}
+	if err := s.cfg.Committer.Insist(persistence.Write{Room: r.key, Forget: true}, r); err != nil {
+		r.deleted = nil
+		done(err)
+	}
 }
 
 // Reconfigure gives all cores the present replica sets of their rooms. When it returns, no core

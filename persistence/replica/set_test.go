@@ -1,10 +1,12 @@
 package replica_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/replica"
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
@@ -106,6 +108,33 @@ func TestForget(t *testing.T) {
 	}
 	if s, err := g.nodes["b"].store.Load(lobby); err != nil || s.Last.Seq != 3 {
 		t.Errorf("another replica holds %+v, %v", s, err)
+	}
+}
+
+// TestForgetReplicaThatIsOnDiskOnly restarts a node first. After a long handover, most replicas are
+// not in memory either.
+func TestForgetReplicaThatIsOnDiskOnly(t *testing.T) {
+	g := newTestCluster(t, "a", "b", "c")
+	o, _ := g.own("a")
+	o.propose(3)
+	wait.Until(t, "all members have caught up", o.own.CaughtUp)
+	o.own.Release()
+	store := g.nodes["c"].store
+	forget := func() error {
+		g.stop("c")
+		result := make(chan error, 1)
+		g.start("c", store).Forget(lobby, func(err error) { result <- err })
+		return <-result
+	}
+	if err := forget(); !errors.Is(err, replica.ErrInUse) {
+		t.Fatalf("while the ring counts on the replica: got %v, want ErrInUse", err)
+	}
+	g.configure(replication.ReplicaSet{Ring: 2, Members: g.members("a", "b")})
+	if err := forget(); err != nil {
+		t.Fatalf("after the node has left the replica set: %v", err)
+	}
+	if s, err := store.Load(lobby); err != nil || s.Turn != 0 {
+		t.Errorf("the store has %+v, %v; want nothing", s, err)
 	}
 }
 

@@ -117,6 +117,7 @@ func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	// most of it.
 	if len(v.Rings) == 1 && self != nil && self.Holds() {
 		obsolete := func(key persistence.RoomKey) bool { return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) }
+		// A replica that can't be deleted now is offered again under the next ring.
 		r.offer(ctx, obsolete, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) })
 	}
 }
