@@ -123,7 +123,7 @@ func TestSinkOverflowIsFair(t *testing.T) {
 				t.Errorf("%d messages are missing, %+v", missing, s)
 			}
 			b.close()
-			if n := strings.Count(b.logged.String(), `msg="records dropped, as more wait for their sink than may"`); n != 1 {
+			if n := strings.Count(b.logged.String(), `msg="dropped records, because too many wait for their sink"`); n != 1 {
 				t.Errorf("%d warnings, want one:\n%s", n, &b.logged)
 			}
 		})

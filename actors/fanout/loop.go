@@ -194,7 +194,7 @@ func (g *group) add(st *Stream) {
 	g.streams = append(g.streams, st)
 }
 
-// take removes a stream from those at the cursor. The last stream gets its index. So a sweep from
+// remove removes a stream from those at the cursor. The last stream gets its index. So a sweep from
 // the last stream to the first may remove the one that it is at.
 func (g *group) remove(st *Stream) {
 	last := len(g.streams) - 1

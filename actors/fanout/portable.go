@@ -123,7 +123,7 @@ func (p *portableLoop) forget(st *Stream, r Reason) {
 	g.remove(st)
 	p.groups.release(g)
 	if !g.empty() {
-		p.flush(g)
+		g.wake() // one flush for all streams that end together
 	}
 	p.stats.streams.Add(-1)
 	p.stats.closed[r].Add(1)

@@ -259,6 +259,6 @@ func (k *sink) countDropped(n int, log *slog.Logger) {
 	}
 	k.mu.Unlock()
 	if due {
-		log.Warn("records dropped, as more wait for their sink than may", "sink", k.name, "records", n)
+		log.Warn("dropped records, because too many wait for their sink", "sink", k.name, "records", n)
 	}
 }
