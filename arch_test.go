@@ -66,7 +66,7 @@ var below = map[string][]string{
 	"persistence/...":     {"persistence"},
 
 	"cmd/bench":             {"cmd/internal/bench", "cmd/internal/nodes", "cmd/serve/cli"},
-	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "persistence"},
+	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "persistence"},
 	"cmd/internal/bench":    {"cluster/clustertest/wait", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "httpfront/auth"},
 	"cmd/internal/nodes":    {"cluster/clustertest/wait", "actors", "actors/client", "actors/durable", "actors/sse", "persistence"},
 	"cmd/proctest/nodetest": {"cluster/clustertest/wait", "actors", "actors/sse", "cluster/clustertest/ports", "cmd/internal/nodes", "cmd/proctest"},

@@ -6,17 +6,15 @@ import (
 	"io"
 	"strings"
 	"testing"
-
-	"github.com/parlor-sse/parlor/cmd/faults/fault"
 )
 
 func TestOptions(t *testing.T) {
 	o, err := parseOptions(nil, io.Discard)
-	if err != nil || len(o.faults) != len(fault.All()) || o.seed == 0 || o.nodes != 5 {
+	if err != nil || len(o.faults) != len(faults) || o.seed == 0 || o.size != 5 {
 		t.Errorf("%+v, %v", o, err)
 	}
 	o, err = parseOptions(strings.Fields("-faults ci,zombie -seed 7 -nodes 3 -server-args --idle=1s"), io.Discard)
-	if err != nil || len(o.faults) != len(fault.CI())+1 || o.seed != 7 || len(o.serverArgs) != 1 {
+	if err != nil || len(o.faults) != len(ciFaults)+1 || o.seed != 7 || len(o.serverArgs) != 1 {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
@@ -48,9 +46,9 @@ func TestHelp(t *testing.T) {
 	if _, err := parseOptions([]string{"-h"}, &out); !errors.Is(err, flag.ErrHelp) {
 		t.Errorf("got %v", err)
 	}
-	for _, k := range fault.All() {
-		if !strings.Contains(out.String(), k.Name+" ") {
-			t.Errorf("help does not name %s", k.Name)
+	for _, k := range faults {
+		if !strings.Contains(out.String(), k.name+" ") {
+			t.Errorf("help does not name %s", k.name)
 		}
 	}
 }

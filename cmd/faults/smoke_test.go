@@ -9,9 +9,10 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/parlor-sse/parlor/cmd/faults/figures"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
+	"github.com/parlor-sse/parlor/cmd/faults/report"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,7 +57,7 @@ func testKept(t *testing.T, binary string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var rows []figures.Row
+	var rows []report.Row
 	if err := json.Unmarshal(text, &rows); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +65,7 @@ func testKept(t *testing.T, binary string) {
 		t.Fatalf("%s", text)
 	}
 	for _, row := range rows[:2] {
-		if row.Result == nil || row.Result.Tally.Acknowledged == 0 || row.Result.Tally.Delivered < row.Result.Tally.Acknowledged {
+		if row.Result == nil || row.Result.Counts.Acknowledged == 0 || row.Result.Counts.Delivered < row.Result.Counts.Acknowledged {
 			t.Errorf("%s: %+v", row.Fault, row)
 		}
 	}
@@ -78,7 +79,7 @@ func testKept(t *testing.T, binary string) {
 // acknowledged, and the command must notice that. There are no durable streams: with their data the
 // node would fill its buffer, and write the messages to the disk, much sooner.
 func testLoss(t *testing.T, binary string) {
-	if code := smoke(t, binary, t.TempDir(), "-faults", "kill-owner", "-streams", "0", "-server-args", "--durability memory"); code != exitBroken {
+	if code := smoke(t, binary, t.TempDir(), "-faults", "kill-owner", "-streams", "0", "-server-args", "--durability memory"); code != cli.ExitFailure {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -102,13 +103,13 @@ func tampered(t *testing.T, path string) {
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if code := command(t.Context(), []string{"-recheck", path}); code != exitBroken {
+	if code := command(t.Context(), []string{"-recheck", path}); code != cli.ExitFailure {
 		t.Errorf("a message less: exit code %d", code)
 	}
 }
 
 func TestRecheckNeedsAHistory(t *testing.T) {
-	if code := command(t.Context(), []string{"-recheck", t.TempDir()}); code != exitBroken {
+	if code := command(t.Context(), []string{"-recheck", t.TempDir()}); code != cli.ExitFailure {
 		t.Errorf("exit code %d", code)
 	}
 }

@@ -22,35 +22,35 @@ const (
 )
 
 // Broker is a Kafka broker, and a reader of its topic. It is safe for concurrent use. No method may
-// be called after Stop.
+// be called after Close.
 type Broker struct {
-	// Static after Start.
-	address  string // host:port; stays the same after Leave and Return
+	// Static after Open.
+	address  string // host:port; stays the same after Stop and Start
 	options  []kfake.Opt
 	recorder *history.Recorder
 	reader   *kgo.Client
 	work     sync.WaitGroup
 
-	turning sync.Mutex     // held while the broker starts or stops
-	cluster *kfake.Cluster // guarded by turning; nil while the broker is stopped
+	clusterMu sync.Mutex     // held while the broker starts or stops
+	cluster   *kfake.Cluster // guarded by clusterMu; nil while the broker is stopped
 
 	mu     sync.Mutex
 	newest map[string]uint64 // guarded by mu; by room
 }
 
-// Start starts a broker on the host, with its data in dir, and starts to record what it receives.
-func Start(host, dir string, recorder *history.Recorder) (*Broker, error) {
+// Open starts a broker on the host, with its data in dir, and starts to record what it receives.
+func Open(host, dir string, recorder *history.Recorder) (*Broker, error) {
 	b := &Broker{address: net.JoinHostPort(host, "0"), recorder: recorder, newest: make(map[string]uint64)}
 	b.options = []kfake.Opt{
 		kfake.NumBrokers(1), kfake.DataDir(dir), kfake.SyncWrites(), kfake.SeedTopics(partitions, topic), kfake.ListenFn(b.listen),
 	}
-	if err := b.Return(); err != nil {
+	if err := b.Start(); err != nil {
 		return nil, err
 	}
 	var err error
 	b.reader, err = kgo.NewClient(kgo.SeedBrokers(b.address), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
-		b.Leave()
+		b.Stop()
 		return nil, fmt.Errorf("read from the broker: %w", err)
 	}
 	b.work.Go(b.read)
@@ -71,21 +71,21 @@ func (b *Broker) Flags() []string {
 	return []string{"--kafka-brokers", b.address, "--kafka-topic", topic}
 }
 
-// Leave stops the broker without warning, if it runs. The broker keeps the records that it has
+// Stop stops the broker without warning, if it runs. The broker keeps the records that it has
 // acknowledged.
-func (b *Broker) Leave() {
-	b.turning.Lock()
-	defer b.turning.Unlock()
+func (b *Broker) Stop() {
+	b.clusterMu.Lock()
+	defer b.clusterMu.Unlock()
 	if b.cluster != nil {
 		b.cluster.Close()
 		b.cluster = nil
 	}
 }
 
-// Return starts the broker again, if it is stopped.
-func (b *Broker) Return() error {
-	b.turning.Lock()
-	defer b.turning.Unlock()
+// Start starts the broker again, if it is stopped.
+func (b *Broker) Start() error {
+	b.clusterMu.Lock()
+	defer b.clusterMu.Unlock()
 	if b.cluster != nil {
 		return nil
 	}
@@ -96,18 +96,23 @@ func (b *Broker) Return() error {
 	return nil
 }
 
-// Stop stops the broker and its reader.
-func (b *Broker) Stop() {
+// Close stops the broker and its reader.
+func (b *Broker) Close() {
 	b.reader.Close()
 	b.work.Wait()
-	b.Leave()
+	b.Stop()
 }
 
-// Newest returns the greatest seq of a room that the reader has received.
-func (b *Broker) Newest(room string) uint64 {
+// CheckReceived returns an error unless the reader has received each room up to the wanted seq.
+func (b *Broker) CheckReceived(want map[string]uint64) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.newest[room]
+	for room, seq := range want {
+		if b.newest[room] < seq {
+			return fmt.Errorf("it has %d of %d messages of %s", b.newest[room], seq, room)
+		}
+	}
+	return nil
 }
 
 // read records everything until the reader is closed.
@@ -117,13 +122,13 @@ func (b *Broker) read() {
 		if fetches.IsClientClosed() {
 			return
 		}
-		fetches.EachRecord(b.note)
+		fetches.EachRecord(b.record)
 	}
 }
 
-func (b *Broker) note(r *kgo.Record) {
+func (b *Broker) record(r *kgo.Record) {
 	room, id := string(r.Key), header(r, "id")
-	b.recorder.Note(history.Handed{
+	b.recorder.Record(history.BrokerRecord{
 		Time: b.recorder.Now(), Room: room, ID: id,
 		UUID: history.UUID(r.Value), SHA: history.Digest(header(r, "event"), r.Value),
 	})

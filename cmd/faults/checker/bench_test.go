@@ -12,7 +12,7 @@ import (
 // three streams in each room.
 func BenchmarkCheck(b *testing.B) {
 	h := &history.History{Run: history.Run{Nodes: []string{"n1"}, Replicas: 1, History: 10},
-		Phases: []history.Phase{{Name: history.Settled}, {Name: history.Ended, Time: 1 << 60}}}
+		Phases: []history.Phase{{Name: history.Probing}, {Name: history.Ended, Time: 1 << 60}}}
 	for room := range 20 {
 		name := fmt.Sprint("r", room)
 		h.Run.Rooms = append(h.Run.Rooms, name)

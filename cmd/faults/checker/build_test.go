@@ -25,7 +25,7 @@ func good() *history.History {
 			Rooms: []string{"a", "b"},
 		},
 		Phases: []history.Phase{
-			{Name: history.Loading, Time: 0}, {Name: history.Settled, Time: 90 * second},
+			{Name: history.Loading, Time: 0}, {Name: history.Probing, Time: 90 * second},
 			{Name: history.Ended, Time: 100 * second}, {Name: history.Collected, Time: 101 * second},
 		},
 		Faults: []history.Fault{{Name: "cut", Start: 55 * second, End: 58 * second, Nodes: []string{"n4"}, Isolated: []string{"n4"}}},
@@ -50,41 +50,41 @@ func good() *history.History {
 	)
 
 	open(h, 1, 1, "n1", 1*second, "")
-	show(h, 1, 1*second, history.Bookmark, "7-0")
+	deliver(h, 1, 1*second, history.Bookmark, "7-0")
 	for i := 1; i <= 9; i++ {
-		show(h, 1, messageTime(i), history.Message, idOf(i))
+		deliver(h, 1, messageTime(i), history.Message, idOf(i))
 	}
 
 	open(h, 2, 2, "n4", 1*second, "")
-	show(h, 2, 1*second, history.Bookmark, "7-0")
+	deliver(h, 2, 1*second, history.Bookmark, "7-0")
 	for i := 1; i <= 5; i++ {
-		show(h, 2, messageTime(i), history.Message, idOf(i))
+		deliver(h, 2, messageTime(i), history.Message, idOf(i))
 	}
 	h.Closes = append(h.Closes, history.Close{Conn: 2, Time: 56 * second, By: history.ByBreak})
 	open(h, 3, 2, "n2", 65*second, "7-5")
 	for i := 6; i <= 9; i++ {
-		show(h, 3, max(65*second, messageTime(i)), history.Message, idOf(i))
+		deliver(h, 3, max(65*second, messageTime(i)), history.Message, idOf(i))
 	}
 
 	open(h, 4, 4, "n3", 75*second, "7-2")
 	h.Frames = append(h.Frames, history.Frame{Conn: 4, Time: 76 * second, Kind: history.Gap, Room: "a",
 		ID: "7-4", From: "7-3", To: "7-4", Lost: 2, Reason: "trimmed"})
 	for i := 5; i <= 9; i++ {
-		show(h, 4, max(76*second, messageTime(i)), history.Message, idOf(i))
+		deliver(h, 4, max(76*second, messageTime(i)), history.Message, idOf(i))
 	}
 
 	open(h, 5, 5, "n3", 72*second, "")
 	for i := 5; i <= 9; i++ {
-		show(h, 5, max(72*second, messageTime(i)), history.Message, idOf(i))
+		deliver(h, 5, max(72*second, messageTime(i)), history.Message, idOf(i))
 	}
 
 	h.Opens = append(h.Opens, history.Open{Conn: 6, Subscriber: 6, Node: "n3", Rooms: []string{"a", "b"}, Status: 200,
 		Call: 84 * second, Time: 84 * second, Resumed: true, Sent: "01234567:9-7,5-0"})
-	show(h, 6, 85*second, history.Message, "9-8")
-	show(h, 6, 85*second, history.Bookmark, "01234567:9-8,5-0")
-	show(h, 6, messageTime(9), history.Message, "9-9")
+	deliver(h, 6, 85*second, history.Message, "9-8")
+	deliver(h, 6, 85*second, history.Bookmark, "01234567:9-8,5-0")
+	deliver(h, 6, messageTime(9), history.Message, "9-9")
 	h.Frames = append(h.Frames, history.Frame{Conn: 6, Time: 94 * second, Kind: history.Message, Room: "b", ID: "5-1", UUID: "b1", SHA: "b1"})
-	show(h, 6, 94*second, history.Bookmark, "01234567:9-9,5-1")
+	deliver(h, 6, 94*second, history.Bookmark, "01234567:9-9,5-1")
 
 	for _, node := range h.Run.Nodes {
 		ring := history.Ring{Time: 99 * second, Asked: node, Version: 4}
@@ -94,11 +94,11 @@ func good() *history.History {
 		h.Rings = append(h.Rings, ring)
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		h.Copies = append(h.Copies, kept(node, "a", idOf(7), idOf(8), idOf(9)))
-		h.Copies = append(h.Copies, history.Copy{Node: node, Room: "b", Last: "5-1", Messages: []history.Kept{{ID: "5-1", SHA: "b1"}}})
+		h.Replicas = append(h.Replicas, replicaOf(node, "a", idOf(7), idOf(8), idOf(9)))
+		h.Replicas = append(h.Replicas, history.Replica{Node: node, Room: "b", Last: "5-1", Messages: []history.Stored{{ID: "5-1", SHA: "b1"}}})
 	}
 	// The messages after 7-5 were never committed, because n4 wrote them alone.
-	h.Copies = append(h.Copies, kept("n4", "a", idOf(5), "7-6", "7-7", "7-8", "7-9", "7-10"))
+	h.Replicas = append(h.Replicas, replicaOf("n4", "a", idOf(5), "7-6", "7-7", "7-8", "7-9", "7-10"))
 	return h
 }
 
@@ -142,8 +142,8 @@ func open(h *history.History, conn, sub int, node string, at int64, sent string)
 		Call: at, Time: at, Resumed: sent != "", Sent: sent})
 }
 
-// show adds a frame to a stream: a message of room a, or a bookmark.
-func show(h *history.History, conn int, at int64, kind history.FrameKind, id string) {
+// deliver adds a frame to a stream: a message of room a, or a bookmark.
+func deliver(h *history.History, conn int, at int64, kind history.FrameKind, id string) {
 	f := history.Frame{Conn: conn, Time: at, Kind: kind, ID: id}
 	if kind == history.Message {
 		f.Room, f.UUID, f.SHA = "a", uuidOf(id), uuidOf(id)
@@ -151,10 +151,10 @@ func show(h *history.History, conn int, at int64, kind history.FrameKind, id str
 	h.Frames = append(h.Frames, f)
 }
 
-func kept(node, room string, ids ...string) history.Copy {
-	c := history.Copy{Node: node, Room: room, Last: ids[len(ids)-1]}
+func replicaOf(node, room string, ids ...string) history.Replica {
+	c := history.Replica{Node: node, Room: room, Last: ids[len(ids)-1]}
 	for _, id := range ids {
-		c.Messages = append(c.Messages, history.Kept{ID: id, SHA: uuidOf(id)})
+		c.Messages = append(c.Messages, history.Stored{ID: id, SHA: uuidOf(id)})
 	}
 	return c
 }

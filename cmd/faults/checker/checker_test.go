@@ -18,12 +18,12 @@ func TestGoodHistory(t *testing.T) {
 	for _, v := range r.Violations {
 		t.Error(v)
 	}
-	want := checker.Tally{
+	want := checker.Counts{
 		Published: 13, Acknowledged: 10, Refused: 2, Unknown: 1, Retries: 1,
 		Streams: 6, Delivered: 9 + 5 + 4 + 5 + 5 + 3, Gaps: 1, Missed: 2,
 	}
-	if r.Tally != want {
-		t.Errorf("got %+v\nwant %+v", r.Tally, want)
+	if r.Counts != want {
+		t.Errorf("got %+v\nwant %+v", r.Counts, want)
 	}
 	if !r.OK() {
 		t.Error("not OK")
@@ -45,8 +45,8 @@ func (e edit) dropFrame(conn int, id string) {
 	e.Frames = slices.DeleteFunc(e.Frames, func(f history.Frame) bool { return f.Conn == conn && f.ID == id })
 }
 
-func (e edit) copy(node, room string) *history.Copy {
-	return find(e.Copies, func(c history.Copy) bool { return c.Node == node && c.Room == room })
+func (e edit) copy(node, room string) *history.Replica {
+	return find(e.Replicas, func(c history.Replica) bool { return c.Node == node && c.Room == room })
 }
 
 func (e edit) gap() *history.Frame {
@@ -77,7 +77,7 @@ func TestBadHistories(t *testing.T) {
 		}, []string{i1, i3}},
 		{"a retry gets another id", func(e edit) { e.Publishes[9].ID = "7-5" }, []string{i2}},
 		{"a retry is taken for another message", func(e edit) { e.Publishes[9].Status = 409 }, []string{i2}},
-		{"shown twice", func(e edit) { show(e.History, 1, 95*second, history.Message, "9-8") }, []string{i2}},
+		{"shown twice", func(e edit) { deliver(e.History, 1, 95*second, history.Message, "9-8") }, []string{i2}},
 		{"one message, two places", func(e edit) { e.frame(3, "9-9").UUID, e.frame(3, "9-9").SHA = "u8", "u8" }, []string{i2}},
 		{"shown what it had already", func(e edit) { e.Opens[2].Sent = "9-6" }, []string{i2}},
 		{"epochs fall", func(e edit) {
@@ -165,8 +165,8 @@ func TestBadHistories(t *testing.T) {
 			e.Opens = append(e.Opens, history.Open{Conn: 9, Subscriber: 1, Node: "n1", Rooms: []string{"a"}, Status: 503, Call: 2, Time: 3})
 		}, []string{i12}},
 		{"a run without an end", func(e edit) { e.Phases = e.Phases[:1] }, []string{i12}},
-		{"too few copies", func(e edit) { *e.copy("n3", "a") = kept("n3", "a", idOf(6), idOf(7), idOf(8)) }, []string{i13}},
-		{"a copy is short", func(e edit) { *e.copy("n3", "a") = kept("n3", "a", idOf(8), idOf(9)) }, []string{i13}},
+		{"too few copies", func(e edit) { *e.copy("n3", "a") = replicaOf("n3", "a", idOf(6), idOf(7), idOf(8)) }, []string{i13}},
+		{"a copy is short", func(e edit) { *e.copy("n3", "a") = replicaOf("n3", "a", idOf(8), idOf(9)) }, []string{i13}},
 		{"rings differ", func(e edit) { e.Rings[2].Version = 3 }, []string{i13}},
 		{"a member is missing", func(e edit) { e.Rings[1].Members = e.Rings[1].Members[:3] }, []string{i13}},
 		{"a member never came to be one", func(e edit) { e.Rings[1].Members[0].State = "learner" }, []string{i13}},
@@ -202,7 +202,7 @@ func TestLostIsCountedOnce(t *testing.T) {
 	h := good()
 	publish(h, 94, "9-10")
 	publish(h, 95, "9-11")
-	if got := checker.Check(h).Tally.Lost; got != 2 {
+	if got := checker.Check(h).Counts.Lost; got != 2 {
 		t.Errorf("lost %d, want 2", got)
 	}
 }

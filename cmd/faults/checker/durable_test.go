@@ -20,9 +20,9 @@ func lines(marks ...string) string {
 	return s.String()
 }
 
-// lasting returns the good history with two durable streams. Stream s has two producers, of which b
+// withDurableStreams returns the good history with two durable streams. Stream s has two producers, of which b
 // begins a second epoch because it does not know what became of "b 0 1". Stream c is closed by "a 0 1".
-func lasting() *history.History {
+func withDurableStreams() *history.History {
 	h := good()
 	h.Run.Streams = []string{"s", "c"}
 	add := func(stream, mark string, at int64, outcome history.Outcome) *history.Append {
@@ -69,8 +69,8 @@ func lasting() *history.History {
 }
 
 func TestGoodStreams(t *testing.T) {
-	if r := checker.Check(lasting()); !r.OK() || r.Tally.Appended != 7 {
-		t.Errorf("%+v\n%s", r.Tally, describe(r))
+	if r := checker.Check(withDurableStreams()); !r.OK() || r.Counts.Appended != 7 {
+		t.Errorf("%+v\n%s", r.Counts, describe(r))
 	}
 }
 
@@ -141,12 +141,20 @@ func TestBadStreams(t *testing.T) {
 		{"nobody closed it", func(d damage) { d.append("c", "a", 0, 1).Close = false }, []string{"I15", "I17"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			h := lasting()
+			h := withDurableStreams()
 			test.make(damage{h})
 			r := checker.Check(h)
 			if got := slices.Sorted(maps.Keys(r.Broken)); !slices.Equal(got, test.want) {
 				t.Errorf("broken: %v, want %v\n%s", got, test.want, describe(r))
 			}
 		})
+	}
+}
+
+func TestLostAppendIsCounted(t *testing.T) {
+	h := withDurableStreams()
+	damage{h}.content("a 0 0", "b 0 0", "b 1 0", "a 0 1")
+	if got := checker.Check(h).Counts.Lost; got != 1 {
+		t.Errorf("%d are counted as lost, want 1", got)
 	}
 }

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cmd/faults/client"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
+	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
@@ -19,13 +21,19 @@ type notes struct{ proctest.Output }
 
 func (*notes) Close() error { return nil }
 
-// newRecorder returns a recorder, and a function that closes it and returns the recorded history.
-func newRecorder(t *testing.T) (*history.Recorder, func() *history.History) {
-	t.Helper()
+// newCluster returns a cluster of the servers, with the names n1, n2, …, and a function that closes it
+// and returns the recorded history.
+func newCluster(t *testing.T, servers ...*httptest.Server) (*client.Cluster, func() *history.History) {
+	var all []*nodes.Node
+	for i, s := range servers {
+		all = append(all, &nodes.Node{Name: fmt.Sprint("n", i+1), Public: s.Listener.Addr().String()})
+	}
 	var n notes
 	r := history.NewRecorder(&n)
-	return r, func() *history.History {
+	c := client.NewCluster(t.Context(), 0, r, all)
+	return c, func() *history.History {
 		t.Helper()
+		c.Close()
 		if err := r.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -35,15 +43,4 @@ func newRecorder(t *testing.T) (*history.Recorder, func() *history.History) {
 		}
 		return h
 	}
-}
-
-// nodesOf returns the servers as nodes with the names n1, n2, …
-func nodesOf(servers ...*httptest.Server) *client.Nodes {
-	var list []client.Node
-	for i, s := range servers {
-		list = append(list, client.Node{Name: "n" + string(rune('1'+i)), Address: strings.TrimPrefix(s.URL, "http://")})
-	}
-	nodes := new(client.Nodes)
-	nodes.Set(list)
-	return nodes
 }

@@ -6,8 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/parlor-sse/parlor/cmd/faults/client"
 )
 
 // TestObserver checks that repeated answers are recorded only once.
@@ -21,19 +19,17 @@ func TestObserver(t *testing.T) {
 		fmt.Fprintf(w, `{"room":%q,"owner":"n1","epoch":7,"seq":3}`, strings.TrimPrefix(r.URL.Path, "/rooms/"))
 	}))
 	defer server.Close()
-	nodes := nodesOf(server, server)
-	recorder, read := newRecorder(t)
-	o := client.StartObserver(t.Context(), nil, nodes, recorder)
+	c, read := newCluster(t, server, server)
+	o := c.StartObserver(nil)
 	for range 3 {
-		owner, err := o.Owner(t.Context(), nodes.List()[0], "a")
+		owner, err := o.Owner(t.Context(), c.Nodes()[0], "a")
 		if err != nil || owner.Owner != "n1" || owner.Epoch != 7 {
 			t.Errorf("the owner is %+v, %v, want n1 with epoch 7", owner, err)
 		}
-		if err := o.Agree(t.Context()); err != nil {
+		if err := o.CheckCluster(t.Context()); err != nil {
 			t.Errorf("two nodes that name the same members: %v", err)
 		}
 	}
-	o.Stop()
 	h := read()
 	if len(h.Owners) != 1 || h.Owners[0].Seq != 3 || len(h.Rings) != 2 {
 		t.Errorf("noted %+v and %+v, want one owner and a ring of each node", h.Owners, h.Rings)

@@ -2,150 +2,144 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/parlor-sse/parlor/cmd/faults/history"
+	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
 const (
-	// persistence is how long a message is retried.
-	persistence = 30 * time.Second
-	// tick is the interval at which the publisher sends the messages that are due.
-	tick = 5 * time.Millisecond
+	// publishInterval is the interval at which the messages that are due are sent.
+	publishInterval = 5 * time.Millisecond
 	// maxWaiting is how many messages of one room may wait for an answer. Beyond that, new messages
 	// are skipped and counted.
 	maxWaiting = 256
-	// Pauses between attempts for a message. Each is twice as long as the last, up to maxPause.
-	minPause = 50 * time.Millisecond
-	maxPause = 400 * time.Millisecond
 )
 
-// Load describes the work of the publishers.
-type Load struct {
-	Rooms []string
-	Rate  float64 // messages per second, in all rooms together
-	Keyed float64 // share of messages with an Idempotency-Key, 0 to 1
-	Seed  uint64
-}
-
 // Publishers publish to all rooms at a constant rate. They do not wait for answers, so a slow node
-// delays only the messages that were sent to it. Publishers can be started and stopped only once.
+// delays only the messages that were sent to it.
 type Publishers struct {
-	load   Load
-	nodes  *Nodes
-	poster *poster
-	prefix string
-
-	count   atomic.Uint64 // messages created
-	skipped atomic.Uint64
-	waiting map[string]chan struct{} // by room; the map is static, and each channel counts messages
+	*Cluster
+	rooms   []string
+	stopped atomic.Bool
+	skipped chan uint64 // gets the result of run
 
 	mu     sync.Mutex
 	newest map[string]uint64 // guarded by mu; the greatest acknowledged seq of each room
-
-	end  context.CancelFunc
-	work sync.WaitGroup
 }
 
-// StartPublishers starts to publish.
-func StartPublishers(ctx context.Context, load Load, nodes *Nodes, recorder *history.Recorder) *Publishers {
-	p := &Publishers{
-		load: load, nodes: nodes, poster: &poster{recorder, newClient(64, attemptTimeout)},
-		prefix: fmt.Sprintf("%x", load.Seed), waiting: make(map[string]chan struct{}),
-		newest: make(map[string]uint64),
-	}
-	for _, room := range load.Rooms {
-		p.waiting[room] = make(chan struct{}, maxWaiting)
-	}
-	pacing, end := context.WithCancel(ctx)
-	p.end = end
-	p.work.Go(func() { p.pace(pacing, ctx) })
+// StartPublishers starts to publish rate messages per second, in all rooms together. The share keyed
+// of them, from 0 to 1, has an Idempotency-Key.
+func (c *Cluster) StartPublishers(rooms []string, rate, keyed float64) *Publishers {
+	p := &Publishers{Cluster: c, rooms: rooms, skipped: make(chan uint64, 1), newest: make(map[string]uint64)}
+	c.clients.Go(func() { p.skipped <- p.run(rate, keyed) })
 	return p
 }
 
 // Stop creates no more messages, and waits until the others are acknowledged or no longer retried.
-// It returns how many messages were skipped because too many were waiting.
+// It returns how many messages were skipped because too many were waiting. Call it only once.
 func (p *Publishers) Stop() (skipped uint64) {
-	p.end()
-	p.work.Wait()
-	p.poster.client.CloseIdleConnections()
-	return p.skipped.Load()
+	p.stopped.Store(true)
+	return <-p.skipped
 }
 
-// pace creates messages until pacing ends. They are retried until ctx ends.
-func (p *Publishers) pace(pacing, ctx context.Context) {
-	rng := rand.New(rand.NewPCG(p.load.Seed, 1))
-	ticker := time.NewTicker(tick)
-	defer ticker.Stop()
-	began, made := time.Now(), 0
-	for {
-		select {
-		case <-pacing.Done():
-			return
-		case <-ticker.C:
-		}
-		due := int(time.Since(began).Seconds() * p.load.Rate)
-		for ; made < due; made++ {
-			p.begin(ctx, rng)
+func (p *Publishers) run(rate, keyed float64) (skipped uint64) {
+	waiting := make([]errgroup.Group, len(p.rooms))
+	for i := range waiting {
+		waiting[i].SetLimit(maxWaiting)
+		defer waiting[i].Wait()
+	}
+	began, number := time.Now(), 1
+	for !p.stopped.Load() && nodes.Pause(p.ctx, publishInterval) == nil {
+		for due := int(time.Since(began).Seconds() * rate); number <= due; number++ {
+			// The rooms take turns. So if a room has a long pause between messages, the cluster has
+			// caused it.
+			i, rng := number%len(p.rooms), p.random(number)
+			m := newMessage(rng, fmt.Sprintf("%x-%d", p.seed, number), p.rooms[i], rng.Float64() < keyed)
+			if !waiting[i].TryGo(func() error { p.publish(m, rng); return nil }) {
+				skipped++
+			}
 		}
 	}
+	return skipped
 }
 
-// begin creates a message and publishes it, unless too many messages of its room are waiting.
-func (p *Publishers) begin(ctx context.Context, rng *rand.Rand) {
-	number := p.count.Add(1)
-	// The rooms take turns. So if a room has a long pause between messages, the cluster has caused
-	// it.
-	room := p.load.Rooms[number%uint64(len(p.load.Rooms))]
-	m := newMessage(rng, fmt.Sprintf("%s-%d", p.prefix, number), room, rng.Float64() < p.load.Keyed)
-	seed := rng.Uint64()
-	select {
-	case p.waiting[room] <- struct{}{}:
-	default:
-		p.skipped.Add(1)
-		return
+// Probe publishes one message to each room, all at the same time, and records a failure for each room
+// that does not accept it. It may be called once, also after Stop.
+func (p *Publishers) Probe() {
+	var work sync.WaitGroup
+	for i, room := range p.rooms {
+		work.Go(func() {
+			rng := p.random(i)
+			if !p.publish(newMessage(rng, fmt.Sprintf("%x-probe-%d", p.seed, i), room, true), rng) {
+				p.recorder.Fail("room %s accepts no messages", room)
+			}
+		})
 	}
-	p.work.Go(func() {
-		defer func() { <-p.waiting[room] }()
-		p.publish(ctx, m, rand.New(rand.NewPCG(p.load.Seed, seed)))
-	})
+	work.Wait()
 }
 
-// publish sends a message, each time to another node, until it is accepted or must not be retried.
-func (p *Publishers) publish(ctx context.Context, m message, rng *rand.Rand) bool {
-	ctx, cancel := context.WithTimeout(ctx, persistence)
+// publish sends a message until it is accepted or must not be retried.
+func (p *Publishers) publish(m message, rng *rand.Rand) (accepted bool) {
+	ctx, cancel := context.WithTimeout(p.ctx, retryTimeout)
 	defer cancel()
-	node, pause := p.nodes.Pick(rng, ""), minPause
-	for {
-		done := p.poster.send(ctx, node, m)
-		if done.Outcome == history.OK {
-			p.acknowledged(done)
-			return true
-		}
-		if !again(done) {
-			return false
-		}
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(pause/2 + rand.N(pause/2)):
-		}
-		node, pause = p.nodes.Pick(rng, node.Name), min(2*pause, maxPause)
+	var last history.Publish
+	p.retry(ctx, rng, func(ctx context.Context, node Node) bool {
+		last = p.attempt(ctx, node, m)
+		return last.Outcome == history.OK || !shouldRetry(last)
+	})
+	if last.Outcome != history.OK {
+		return false
 	}
-}
-
-func (p *Publishers) acknowledged(done history.Publish) {
-	id, _ := history.Position(done.ID)
+	id, _ := history.Position(last.ID)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.newest[done.Room] = max(p.newest[done.Room], id.Seq)
+	p.newest[m.room] = max(p.newest[m.room], id.Seq)
+	return true
+}
+
+// attempt makes one attempt to publish m at a node, records it and returns it.
+func (p *Publishers) attempt(ctx context.Context, node Node, m message) history.Publish {
+	entry := history.Publish{UUID: m.uuid, Room: m.room, Node: node.Name, Keyed: m.keyed, SHA: m.sha, Call: p.recorder.Now()}
+	query, key := url.Values{"room": {m.room}}, ""
+	if m.event != "" {
+		query.Set("event", m.event)
+	}
+	if m.keyed {
+		key = m.uuid
+	}
+	var receipt nodes.Receipt
+	a, err := node.Ask(ctx, http.MethodPost, "/broadcast?"+query.Encode(), key, string(m.body))
+	if err == nil {
+		err = json.Unmarshal(a.Body, &receipt)
+	}
+	entry.Return, entry.Outcome, entry.Status, entry.Code = p.recorder.Now(), outcomeOf(a, err), a.Status, a.Code()
+	entry.ID, entry.Replicas, entry.Duplicate = receipt.ID, receipt.Replicas, receipt.Duplicate
+	p.recorder.Record(entry)
+	return entry
+}
+
+// shouldRetry reports whether a message should be retried. It returns false if the answer would be the
+// same, or if the message might then be published twice.
+func shouldRetry(attempt history.Publish) bool {
+	switch attempt.Outcome {
+	case history.Unsent:
+		return true
+	case history.Refused:
+		return attempt.Status >= http.StatusInternalServerError || attempt.Status == http.StatusTooManyRequests
+	}
+	return attempt.Keyed
 }
 
 // Newest returns the greatest acknowledged seq of each room.
@@ -155,38 +149,36 @@ func (p *Publishers) Newest() map[string]uint64 {
 	return maps.Clone(p.newest)
 }
 
-// again reports whether a message should be retried. It returns false if the answer would be the
-// same, or if the message might then be published twice.
-func again(done history.Publish) bool {
-	switch done.Outcome {
-	case history.Unsent:
-		return true
-	case history.Refused:
-		return done.Status >= http.StatusInternalServerError || done.Status == http.StatusTooManyRequests
-	}
-	return done.Keyed
+// message is a message to publish.
+type message struct {
+	uuid, room string
+	event      string // value of ?event=; empty for the server's default
+	keyed      bool   // sent with the UUID as Idempotency-Key
+	body       []byte
+	sha        string // Digest of what must be delivered; empty if the server adds a timestamp
 }
 
-// Probe publishes one message to each room, all at the same time. It returns the rooms that did not
-// accept their message before ctx or the time for retries ended. It may be called after Stop.
-func (p *Publishers) Probe(ctx context.Context) []string {
-	var (
-		mu      sync.Mutex
-		refused []string // guarded by mu
-		work    sync.WaitGroup
-	)
-	for i, room := range p.load.Rooms {
-		work.Go(func() {
-			rng := rand.New(rand.NewPCG(p.load.Seed, uint64(i)))
-			uuid := strings.Join([]string{p.prefix, "probe", fmt.Sprint(p.count.Add(1))}, "-")
-			if !p.publish(ctx, newMessage(rng, uuid, room, true), rng) {
-				mu.Lock()
-				defer mu.Unlock()
-				refused = append(refused, room)
-			}
-		})
+// defaultEvent is the event name of messages that are published without one.
+const defaultEvent = "broadcast"
+
+// maxPad is the maximum number of bytes that are added to make a message longer.
+const maxPad = 300
+
+// newMessage returns a new message. Half of the messages contain a timestamp. The server must
+// deliver these byte for byte as they were sent.
+func newMessage(rng *rand.Rand, uuid, room string, keyed bool) message {
+	m := message{uuid: uuid, room: room, keyed: keyed}
+	event := defaultEvent
+	if rng.IntN(4) == 0 {
+		m.event, event = "note", "note"
 	}
-	work.Wait()
-	p.poster.client.CloseIdleConnections()
-	return refused
+	pad := strings.Repeat("x", rng.IntN(maxPad+1))
+	if rng.IntN(2) == 0 {
+		m.body = fmt.Appendf(nil, `{"uuid":%q,"pad":%q}`, uuid, pad)
+		return m
+	}
+	now := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
+	m.body = fmt.Appendf(nil, `{"uuid":%q,"pad":%q,"timestamp":%q}`, uuid, pad, now)
+	m.sha = history.Digest(event, m.body)
+	return m
 }

@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -11,26 +10,25 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
-	"github.com/parlor-sse/parlor/cmd/faults/client"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
 )
 
-// broker is a server that accepts messages. But first it answers one request with each of the
-// moods.
-type broker struct {
-	mu    sync.Mutex
-	seq   int                         // guarded by mu
-	keys  map[string]int              // guarded by mu; seq by Idempotency-Key
-	seen  map[string]int              // guarded by mu; number of attempts by UUID
-	moods []func(http.ResponseWriter) // guarded by mu
+// fakeNode is a server that accepts messages. But first it answers one request with each of the
+// failures.
+type fakeNode struct {
+	mu       sync.Mutex
+	seq      int                         // guarded by mu
+	keys     map[string]int              // guarded by mu; seq by Idempotency-Key
+	seen     map[string]int              // guarded by mu; number of attempts by UUID
+	failures []func(http.ResponseWriter) // guarded by mu
 }
 
-func newBroker(moods ...func(http.ResponseWriter)) *broker {
-	return &broker{keys: make(map[string]int), seen: make(map[string]int), moods: moods}
+func newFakeNode(failures ...func(http.ResponseWriter)) *fakeNode {
+	return &fakeNode{keys: make(map[string]int), seen: make(map[string]int), failures: failures}
 }
 
 // ServeHTTP implements http.Handler for POST /broadcast.
-func (b *broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (b *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var m struct{ UUID string }
 	body, _ := io.ReadAll(r.Body)
 	if err := json.Unmarshal(body, &m); err != nil || r.URL.Path != "/broadcast" || r.URL.Query().Get("room") != "a" {
@@ -40,10 +38,10 @@ func (b *broker) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.seen[m.UUID]++
-	if len(b.moods) > 0 {
-		mood := b.moods[0]
-		b.moods = b.moods[1:]
-		mood(w)
+	if len(b.failures) > 0 {
+		fail := b.failures[0]
+		b.failures = b.failures[1:]
+		fail(w)
 		return
 	}
 	key := r.Header.Get("Idempotency-Key")
@@ -71,13 +69,13 @@ func answer(status int, body string) func(http.ResponseWriter) {
 func hangUp(http.ResponseWriter) { panic(http.ErrAbortHandler) }
 
 // publish publishes one message with Probe, and returns the attempts.
-func publish(t *testing.T, moods ...func(http.ResponseWriter)) []history.Publish {
+func publish(t *testing.T, failures ...func(http.ResponseWriter)) []history.Publish {
 	t.Helper()
-	server := httptest.NewServer(newBroker(moods...))
+	server := httptest.NewServer(newFakeNode(failures...))
 	defer server.Close()
-	recorder, read := newRecorder(t)
-	p := client.StartPublishers(t.Context(), client.Load{Rooms: []string{"a"}, Rate: 0.001}, nodesOf(server), recorder)
-	p.Probe(t.Context())
+	c, read := newCluster(t, server)
+	p := c.StartPublishers([]string{"a"}, 0.001, 0)
+	p.Probe()
 	p.Stop()
 	return read().Publishes
 }
@@ -85,14 +83,14 @@ func publish(t *testing.T, moods ...func(http.ResponseWriter)) []history.Publish
 func TestAttempts(t *testing.T) {
 	const ok, refused, unknown = history.OK, history.Refused, history.Unknown
 	tests := []struct {
-		name  string
-		moods []func(http.ResponseWriter)
-		want  []history.Outcome
+		name     string
+		failures []func(http.ResponseWriter)
+		want     []history.Outcome
 	}{
 		{"taken", nil, []history.Outcome{ok}},
 		{"not now", []func(http.ResponseWriter){answer(503, `{"outcome":"not_accepted","error":"unavailable"}`)}, []history.Outcome{refused, ok}},
 		{"503 that says nothing", []func(http.ResponseWriter){answer(503, `{}`)}, []history.Outcome{unknown, ok}},
-		{"no word in time", []func(http.ResponseWriter){answer(504, `{"outcome":"unknown"}`)}, []history.Outcome{unknown, ok}},
+		{"no answer in time", []func(http.ResponseWriter){answer(504, `{"outcome":"unknown"}`)}, []history.Outcome{unknown, ok}},
 		{"hung up", []func(http.ResponseWriter){hangUp, hangUp}, []history.Outcome{unknown, unknown, ok}},
 		{"too many", []func(http.ResponseWriter){answer(429, `{}`)}, []history.Outcome{refused, ok}},
 		{"never", []func(http.ResponseWriter){answer(409, `{"error":"idempotency_conflict"}`)}, []history.Outcome{refused}},
@@ -101,7 +99,7 @@ func TestAttempts(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			attempts := publish(t, test.moods...)
+			attempts := publish(t, test.failures...)
 			var got []history.Outcome
 			for i, a := range attempts {
 				got = append(got, a.Outcome)
@@ -118,17 +116,15 @@ func TestAttempts(t *testing.T) {
 
 // TestNeverTwice checks that a message is retried after an unknown outcome only if it has a key.
 func TestNeverTwice(t *testing.T) {
-	var moods []func(http.ResponseWriter)
+	var failures []func(http.ResponseWriter)
 	for range 20 {
-		moods = append(moods, hangUp)
+		failures = append(failures, hangUp)
 	}
-	b := newBroker(moods...)
+	b := newFakeNode(failures...)
 	server := httptest.NewServer(b)
 	defer server.Close()
-	recorder, read := newRecorder(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	p := client.StartPublishers(ctx, client.Load{Rooms: []string{"a"}, Rate: 500, Keyed: 0.5}, nodesOf(server), recorder)
+	c, read := newCluster(t, server)
+	p := c.StartPublishers([]string{"a"}, 500, 0.5)
 	wait.Until(t, "thirty messages", func() bool { return p.Newest()["a"] >= 30 })
 	p.Stop()
 	keyed := make(map[string]bool)

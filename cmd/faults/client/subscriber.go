@@ -1,13 +1,16 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/url"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,9 +25,9 @@ const defaultRetry = time.Second
 const (
 	// headTimeout is how long a client waits for the head of the answer.
 	headTimeout = 10 * time.Second
-	// silence is how long a stream may be silent before a client considers it broken. Servers send
+	// readTimeout is how long a stream may be silent before a client considers it broken. Servers send
 	// a heartbeat every 15 s.
-	silence = 35 * time.Second
+	readTimeout = 35 * time.Second
 )
 
 // Limits of the time after which subscribers close their streams on purpose.
@@ -33,31 +36,72 @@ const (
 	maxStay = 10 * time.Second
 )
 
-// subscriber is one of the Subscribers. Only one goroutine uses it.
+// Subscribers listen to all rooms. When a stream ends, they reconnect to the same node or to
+// another. Every fourth also closes its streams on purpose now and then, and reconnects at once.
+type Subscribers struct {
+	*Cluster
+	all   []*subscriber // static after the start
+	conns atomic.Int64  // number of the last stream
+	stay  atomic.Bool   // no subscriber closes its stream on purpose any more
+}
+
+// StartSubscribers starts that many subscribers, and distributes the rooms evenly among them. Every
+// third subscriber listens to three rooms, and the others to one.
+func (c *Cluster) StartSubscribers(rooms []string, count int) *Subscribers {
+	s := &Subscribers{Cluster: c}
+	next := 0 // index of the next room to assign
+	for i := range count {
+		sub := &subscriber{Subscribers: s, number: i, rng: c.random(i), pause: defaultRetry, at: make(map[string]uint64)}
+		for range min([]int{1, 1, 3}[i%3], len(rooms)) {
+			sub.rooms = append(sub.rooms, rooms[next%len(rooms)])
+			next++
+		}
+		s.all = append(s.all, sub)
+		c.clients.Go(func() { sub.run(c.ctx) })
+	}
+	return s
+}
+
+// StayConnected stops subscribers from closing their streams on purpose.
+func (s *Subscribers) StayConnected() { s.stay.Store(true) }
+
+// Behind returns how many subscribers have no stream, or have not reached the wanted seq in one of
+// their rooms.
+func (s *Subscribers) Behind(want map[string]uint64) (behind int) {
+	for _, sub := range s.all {
+		sub.mu.Lock()
+		if !sub.connected.Load() || slices.ContainsFunc(sub.rooms, func(room string) bool { return sub.at[room] < want[room] }) {
+			behind++
+		}
+		sub.mu.Unlock()
+	}
+	return behind
+}
+
+// subscriber is one of the Subscribers.
 type subscriber struct {
 	*Subscribers
-	number  int
-	rooms   []string
-	rng     *rand.Rand
-	wanders bool
-	last    string // the last event id, sent when it reconnects
-	retry   time.Duration
-	at      map[string]uint64 // the newest seq received in each room
+	number int
+	rooms  []string
+
+	// Owned by run.
+	rng   *rand.Rand
+	last  string        // the last event id, sent when it reconnects
+	pause time.Duration // before it reconnects
+
+	connected atomic.Bool
+	mu        sync.Mutex
+	at        map[string]uint64 // guarded by mu; the newest seq received in each room
 }
 
 // run listens until ctx ends.
 func (s *subscriber) run(ctx context.Context) {
-	node := s.nodes.Pick(s.rng, "")
-	for ctx.Err() == nil {
-		pause := s.listen(ctx, node)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	node := s.Pick(s.rng, "")
+	for nodes.Pause(ctx, s.listen(ctx, node)) == nil {
 		// Half of the reconnects go to another node, as with a load balancer.
-		if _, there := s.nodes.find(node.Name); !there || s.rng.IntN(2) == 0 {
-			node = s.nodes.Pick(s.rng, node.Name)
+		known := slices.ContainsFunc(s.Nodes(), func(n Node) bool { return n.Name == node.Name })
+		if !known || s.rng.IntN(2) == 0 {
+			node = s.Pick(s.rng, node.Name)
 		}
 	}
 }
@@ -67,9 +111,9 @@ func (s *subscriber) listen(ctx context.Context, node Node) time.Duration {
 	open := history.Open{
 		Conn: int(s.conns.Add(1)), Subscriber: s.number, Node: node.Name, Rooms: s.rooms, Sent: s.last, Resumed: s.last != "", Call: s.recorder.Now(),
 	}
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", node.Address)
+	conn, err := dialer.DialContext(ctx, "tcp", node.Address)
 	if err != nil {
-		return s.retry
+		return s.pause
 	}
 	headers := []string{"Accept: text/event-stream"}
 	if open.Resumed {
@@ -77,21 +121,21 @@ func (s *subscriber) listen(ctx context.Context, node Node) time.Duration {
 	}
 	stream, err := nodes.Open(conn, time.Now().Add(headTimeout), node.Address, "/connect?"+url.Values{"room": s.rooms}.Encode(), headers...)
 	if err != nil {
-		return s.retry
+		return s.pause
 	}
 	defer stream.Close()
 	open.Time = s.recorder.Now()
 	_, _ = fmt.Sscanf(stream.Head[0], "HTTP/1.1 %d", &open.Status)
-	s.recorder.Note(open)
-	s.begin()
-	defer s.finish()
+	s.recorder.Record(open)
+	s.connected.Store(true)
+	defer s.connected.Store(false)
 
 	var left atomic.Bool // this client closed the stream
 	leave := func() { left.Store(true); stream.Close() }
 	defer context.AfterFunc(ctx, leave)()
-	if s.wanders {
+	if s.number%4 == 0 {
 		timer := time.AfterFunc(minStay+time.Duration(s.rng.Int64N(int64(maxStay-minStay))), func() {
-			if !s.calm.Load() {
+			if !s.stay.Load() {
 				leave()
 			}
 		})
@@ -99,19 +143,25 @@ func (s *subscriber) listen(ctx context.Context, node Node) time.Duration {
 	}
 	for err == nil {
 		var e sse.Event
-		if e, err = stream.Next(time.Now().Add(silence)); err == nil {
+		if e, err = stream.Next(time.Now().Add(readTimeout)); err == nil {
 			s.event(open.Conn, e)
 		}
 	}
-	s.recorder.Note(history.Close{Conn: open.Conn, Time: s.recorder.Now(), By: closer(err, left.Load()), Why: reason(err)})
+	closed := history.Close{Conn: open.Conn, Time: s.recorder.Now(), By: history.ByServer}
+	if left.Load() {
+		closed.By = history.ByClient
+	} else if !errors.Is(err, io.EOF) {
+		closed.By, closed.Why = history.ByBreak, err.Error()
+	}
+	s.recorder.Record(closed)
 	s.last = stream.Parser.LastEventID()
 	if d, ok := stream.Parser.Retry(); ok {
-		s.retry = d
+		s.pause = d
 	}
 	if left.Load() {
 		return 0
 	}
-	return s.retry
+	return s.pause
 }
 
 // event records an event of a stream.
@@ -124,56 +174,41 @@ func (s *subscriber) event(conn int, e sse.Event) {
 		return
 	}
 	f.Conn, f.Time = conn, s.recorder.Now()
-	s.recorder.Note(f)
-	if f.Kind == history.Message {
-		s.reached(f.Room, f.ID)
+	s.recorder.Record(f)
+	if at, ok := history.Position(f.ID); ok && f.Kind == history.Message {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.at[f.Room] = at.Seq
 	}
 }
 
-func closer(err error, left bool) history.Closer {
-	switch {
-	case left:
-		return history.ByClient
-	case errors.Is(err, io.EOF):
-		return history.ByServer
+// frameOf returns the frame for an event, or false if the history does not contain such events. If
+// the stream has only one room, its messages do not name the room.
+func frameOf(e sse.Event, rooms []string) (history.Frame, bool) {
+	switch e.Name {
+	case "", "update", "heartbeat":
+		return history.Frame{}, false
+	case "unavailable":
+		return history.Frame{Kind: history.Unavailable}, true
+	case "gap", "reset":
+		var loss nodes.Gap
+		if err := json.Unmarshal(e.Data, &loss); err != nil {
+			return history.Frame{Kind: history.FrameKind(e.Name), Room: rooms[0], Reason: fmt.Sprintf("unreadable: %v", err)}, true
+		}
+		return history.Frame{Kind: history.FrameKind(e.Name), Room: loss.Room, ID: e.ID,
+			From: loss.From, To: loss.To, Lost: loss.Lost, Reason: loss.Reason}, true
 	}
-	return history.ByBreak
-}
-
-// reason returns why a stream ended, or "" if the server ended it properly.
-func reason(err error) string {
-	if errors.Is(err, io.EOF) {
-		return ""
+	room, id, data := rooms[0], e.ID, e.Data
+	if len(rooms) > 1 {
+		var tagged struct {
+			Room, ID string
+			Data     json.RawMessage
+		}
+		// If the data can't be parsed, the frame has no UUID, and the checker reports a message
+		// that nobody published.
+		if json.Unmarshal(e.Data, &tagged) == nil {
+			room, id, data = tagged.Room, tagged.ID, bytes.TrimSpace(tagged.Data)
+		}
 	}
-	return err.Error()
-}
-
-// begin records that the subscriber has a stream.
-func (s *subscriber) begin() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rooms := make(map[string]uint64)
-	for _, room := range s.rooms {
-		rooms[room] = s.at[room]
-	}
-	s.progress[s.number] = rooms
-}
-
-// finish records that the subscriber has no stream.
-func (s *subscriber) finish() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress[s.number] = nil
-}
-
-// reached records the position of the stream in a room.
-func (s *subscriber) reached(room, id string) {
-	at, ok := history.Position(id)
-	if !ok {
-		return
-	}
-	s.at[room] = at.Seq
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.progress[s.number][room] = at.Seq
+	return history.Frame{Kind: history.Message, Room: room, ID: id, UUID: history.UUID(data), SHA: history.Digest(e.Name, data)}, true
 }

@@ -11,19 +11,18 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
-	"github.com/parlor-sse/parlor/cmd/faults/client"
 	"github.com/parlor-sse/parlor/cmd/faults/history"
 )
 
-// station is a server that sends one script on each stream and closes it. The stream with the last
+// scriptedServer is a server that sends one script on each stream and closes it. The stream with the last
 // script stays open.
-type station struct {
+type scriptedServer struct {
 	mu       sync.Mutex
 	scripts  []string     // guarded by mu
 	requests []url.Values // guarded by mu; the queries, with the header Last-Event-ID added
 }
 
-func (s *station) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *scriptedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	q := r.URL.Query()
 	q["Last-Event-ID"] = r.Header.Values("Last-Event-ID")
@@ -47,8 +46,8 @@ func message(id, uuid string) string {
 
 const hello = "retry: 1\ndata: Connected to SSE stream\n\n"
 
-func TestSubscriberComesBack(t *testing.T) {
-	s := &station{scripts: []string{
+func TestSubscriberReconnects(t *testing.T) {
+	s := &scriptedServer{scripts: []string{
 		hello + "id: 7-0\n\n" + message("7-1", "u1") + ":heartbeat\n\nevent: update\ndata: {}\n\n" + message("7-2", "u2"),
 		hello + message("7-3", "u3") + "event: unavailable\ndata: {}\n\n",
 		hello + "event: gap\nid: 7-5\ndata: {\"room\":\"a\",\"from\":\"7-4\",\"to\":\"7-5\",\"lost\":2,\"reason\":\"trimmed\"}\n\n" +
@@ -56,14 +55,13 @@ func TestSubscriberComesBack(t *testing.T) {
 	}}
 	server := httptest.NewServer(s)
 	defer server.Close()
-	recorder, read := newRecorder(t)
-	subs := client.StartSubscribers(t.Context(), client.Audience{Subscribers: 1, Rooms: []string{"a"}}, nodesOf(server), recorder)
-	subs.Calm()
+	c, read := newCluster(t, server)
+	subs := c.StartSubscribers([]string{"a"}, 1)
+	subs.StayConnected()
 	wait.Until(t, "the last message", func() bool { return subs.Behind(map[string]uint64{"a": 6}) == 0 })
 	if behind := subs.Behind(map[string]uint64{"a": 7}); behind != 1 {
 		t.Errorf("%d behind, want 1", behind)
 	}
-	subs.Stop()
 
 	h := read()
 	var sent []string
@@ -110,14 +108,12 @@ func TestSubscriberOfSeveralRooms(t *testing.T) {
 		<-r.Context().Done()
 	}))
 	defer server.Close()
-	recorder, read := newRecorder(t)
-	audience := client.Audience{Subscribers: 3, Rooms: []string{"a", "b", "c"}} // the third has all three
-	subs := client.StartSubscribers(t.Context(), audience, nodesOf(server), recorder)
-	subs.Calm()
+	c, read := newCluster(t, server)
+	subs := c.StartSubscribers([]string{"a", "b", "c"}, 3) // the third has all three
+	subs.StayConnected()
 	// The first subscriber listens to a, and the second to b. Both get no messages, so only the
 	// second is behind.
 	wait.Until(t, "the message", func() bool { return subs.Behind(map[string]uint64{"a": 0, "b": 1, "c": 0}) == 1 })
-	subs.Stop()
 	h := read()
 	var frames []string
 	for _, f := range h.Frames {

@@ -2,15 +2,17 @@ package history
 
 import (
 	"bufio"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"reflect"
 	"sync"
 	"time"
 )
 
-// maxLine is the maximum length of a line that is read, in bytes. The longest lines are copies of
+// maxLine is the maximum length of a line that is read, in bytes. The longest lines are replicas of
 // rooms that keep a thousand messages.
 const maxLine = 4 << 20
 
@@ -27,15 +29,6 @@ type Recorder struct {
 	err  error          // guarded by mu; the first error of a write
 }
 
-// Create creates the file of a new history. Its clock starts now.
-func Create(path string) (*Recorder, error) {
-	file, err := os.Create(path)
-	if err != nil {
-		return nil, fmt.Errorf("create history: %w", err)
-	}
-	return NewRecorder(file), nil
-}
-
 // NewRecorder returns a Recorder that writes to w, and closes w at the end. Its clock starts now.
 func NewRecorder(w io.WriteCloser) *Recorder {
 	return &Recorder{began: time.Now(), file: w, out: bufio.NewWriterSize(w, 256<<10)}
@@ -44,11 +37,11 @@ func NewRecorder(w io.WriteCloser) *Recorder {
 // Now returns the time since the start of the run.
 func (r *Recorder) Now() int64 { return int64(time.Since(r.began)) }
 
-// Note writes an entry: a value of one of this package's types, not a pointer. It returns no error,
+// Record writes an entry: a value of one of this package's types, not a pointer. It returns no error,
 // Close does. So if the history can't be written, the run continues and stops its nodes properly,
 // but it is not checked.
-func (r *Recorder) Note(entry any) {
-	text, err := encode(entry)
+func (r *Recorder) Record(entry any) {
+	text, err := json.Marshal(map[string]any{keyOf(reflect.TypeOf(entry)): entry})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.err != nil {
@@ -61,11 +54,11 @@ func (r *Recorder) Note(entry any) {
 }
 
 // Phase records that a phase begins now.
-func (r *Recorder) Phase(name PhaseName) { r.Note(Phase{Name: name, Time: r.Now()}) }
+func (r *Recorder) Phase(name PhaseName) { r.Record(Phase{Name: name, Time: r.Now()}) }
 
 // Fail records something that should not have happened.
 func (r *Recorder) Fail(format string, args ...any) {
-	r.Note(Failure{Time: r.Now(), Text: fmt.Sprintf(format, args...)})
+	r.Record(Failure{Time: r.Now(), Text: fmt.Sprintf(format, args...)})
 }
 
 // Close writes what is buffered, and returns the first error of all writes. Nothing may be recorded
@@ -80,25 +73,18 @@ func (r *Recorder) Close() error {
 	return nil
 }
 
-// Load reads the history at path.
-func Load(path string) (*History, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("open history: %w", err)
-	}
-	defer file.Close()
-	return Read(file)
-}
-
-// Read reads a history. If the last line is incomplete, Read ignores it and sets Cut.
+// Read reads a history. If the last line is incomplete, Read ignores it and sets Truncated.
 func Read(r io.Reader) (*History, error) {
-	in := bufio.NewReaderSize(r, 256<<10)
+	in := bufio.NewReaderSize(r, maxLine)
 	h := new(History)
 	for n := 1; ; n++ {
-		text, err := readLine(in)
+		text, err := in.ReadSlice('\n')
 		if errors.Is(err, io.EOF) {
-			h.Cut = len(text) > 0
+			h.Truncated = len(text) > 0
 			return h, nil
+		}
+		if errors.Is(err, bufio.ErrBufferFull) {
+			return nil, fmt.Errorf("%w: line %d is longer than %d bytes", ErrMalformed, n, maxLine)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read history, line %d: %w", n, err)
@@ -109,18 +95,35 @@ func Read(r io.Reader) (*History, error) {
 	}
 }
 
-// readLine returns the next line with its newline. With io.EOF it returns the incomplete last line,
-// which may be empty.
-func readLine(in *bufio.Reader) ([]byte, error) {
-	var text []byte
-	for {
-		part, err := in.ReadSlice('\n')
-		text = append(text, part...)
-		if len(text) > maxLine {
-			return nil, fmt.Errorf("%w: a line is longer than %d bytes", ErrMalformed, maxLine)
-		}
-		if !errors.Is(err, bufio.ErrBufferFull) {
-			return text, err
+// keyOf returns the key for entries of a type. Each line is a JSON object with only this key. It is
+// the name of the type, with two exceptions.
+func keyOf(t reflect.Type) string {
+	return cmp.Or(map[string]string{"Replica": "Copy", "BrokerRecord": "Handed"}[t.Name()], t.Name())
+}
+
+// add decodes a line and adds its entry to the field of h for that type.
+func (h *History) add(text []byte) error {
+	var line map[string]json.RawMessage
+	if err := json.Unmarshal(text, &line); err != nil {
+		return err
+	}
+	if len(line) != 1 {
+		return ErrMalformed
+	}
+	all := reflect.ValueOf(h).Elem()
+	for name, entry := range line {
+		for i := range all.NumField() {
+			list := all.Field(i)
+			if list.Type().Name() == name { // Run, which exists only once
+				return json.Unmarshal(entry, list.Addr().Interface())
+			}
+			if list.Kind() == reflect.Slice && keyOf(list.Type().Elem()) == name {
+				one := reflect.New(list.Type().Elem())
+				err := json.Unmarshal(entry, one.Interface())
+				list.Set(reflect.Append(list, one.Elem()))
+				return err
+			}
 		}
 	}
+	return ErrMalformed
 }

@@ -1,6 +1,20 @@
+// Package history records a fault run: who published what and when, what every stream received,
+// which faults there were, and what the nodes' disks held at the end. A history is a file with one
+// line of JSON for each entry, in the order of recording. So a run can be checked again later, when
+// the checker has learned more.
+//
+// All times are nanoseconds since the start of the run, from the monotonic clock of one process. So
+// they can be compared: if one call returned before another one started, it did happen earlier.
 package history
 
-import "github.com/parlor-sse/parlor/persistence"
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"net/http"
+
+	"github.com/parlor-sse/parlor/persistence"
+)
 
 // FileName is the name of the history file in the directory of its run.
 const FileName = "history.jsonl"
@@ -8,22 +22,22 @@ const FileName = "history.jsonl"
 // History is the record of a whole run. Slices are in the order of recording. For one client this
 // is also the order of time, but not for different clients.
 type History struct {
-	Run       Run
-	Publishes []Publish
-	Opens     []Open
-	Frames    []Frame
-	Handed    []Handed
-	Appends   []Append
-	Fetched   []Fetched
-	Closes    []Close
-	Faults    []Fault
-	Owners    []Owner
-	Rings     []Ring
-	Copies    []Copy
-	Phases    []Phase
-	Failures  []Failure
-	// Cut is true if the last line was incomplete, because this program was killed.
-	Cut bool
+	Run           Run
+	Publishes     []Publish
+	Opens         []Open
+	Frames        []Frame
+	BrokerRecords []BrokerRecord
+	Appends       []Append
+	Fetched       []Fetched
+	Closes        []Close
+	Faults        []Fault
+	Owners        []Owner
+	Rings         []Ring
+	Replicas      []Replica
+	Phases        []Phase
+	Failures      []Failure
+	// Truncated is true if the last line was incomplete, because this program was killed.
+	Truncated bool
 }
 
 // Run describes the settings of the run.
@@ -33,7 +47,7 @@ type Run struct {
 	Began    string   `json:"began"` // wall clock, RFC 3339, for people
 	Network  string   `json:"network"`
 	Nodes    []string `json:"nodes"`    // the nodes at the start and at the end of the run
-	Replicas int      `json:"replicas"` // copies of a room; 1 for a single node
+	Replicas int      `json:"replicas"` // replicas of a room; 1 for a single node
 	History  int      `json:"history"`  // messages that a room keeps
 	Rooms    []string `json:"rooms"`
 	Rate     float64  `json:"rate"`              // messages per second, in all rooms together
@@ -112,8 +126,8 @@ type Frame struct {
 	Reason string    `json:"reason,omitempty"` // for gaps and resets
 }
 
-// Handed is a record that the broker received. The records of one room are in the broker's order.
-type Handed struct {
+// BrokerRecord is a record that the broker received. The records of one room are in the broker's order.
+type BrokerRecord struct {
 	Time int64  `json:"t"` // when the record was read
 	Room string `json:"room"`
 	ID   string `json:"id"`
@@ -164,13 +178,13 @@ type Owner struct {
 
 // Ring is what a node answered about its cluster. Only changes are recorded.
 type Ring struct {
-	Time    int64    `json:"t"`
-	Asked   string   `json:"asked"`
-	Version uint64   `json:"version"`
-	Leader  string   `json:"leader,omitempty"`
-	Members []Member `json:"members"`
-	Rings   int      `json:"rings,omitempty"`   // versions in use; 1 after all handovers
-	Handing bool     `json:"handing,omitempty"` // this node still hands rooms over, or takes some
+	Time        int64    `json:"t"`
+	Asked       string   `json:"asked"`
+	Version     uint64   `json:"version"`
+	Leader      string   `json:"leader,omitempty"`
+	Members     []Member `json:"members"`
+	Rings       int      `json:"rings,omitempty"`   // versions in use; 1 after all handovers
+	HandingOver bool     `json:"handing,omitempty"` // this node still hands rooms over, or takes some
 }
 
 // Member is one member of a Ring.
@@ -179,19 +193,19 @@ type Member struct {
 	State string `json:"state"`
 }
 
-// Copy is what a node's disk held of a room at the end, after all nodes had been killed at once.
-type Copy struct {
+// Replica is what a node's disk held of a room at the end, after all nodes had been killed at once.
+type Replica struct {
 	Node     string   `json:"node"`
 	Room     string   `json:"room"`
 	Last     string   `json:"last"`               // id of the newest message
 	Accepted uint64   `json:"accepted,omitempty"` // epoch whose owner last set the content
-	Messages []Kept   `json:"messages"`
+	Messages []Stored `json:"messages"`
 	Epochs   []uint64 `json:"epochs,omitempty"`
 	Damaged  bool     `json:"damaged,omitempty"`
 }
 
-// Kept is one message of a Copy.
-type Kept struct {
+// Stored is one message of a Replica.
+type Stored struct {
 	ID  string `json:"id"`
 	SHA string `json:"sha"`
 }
@@ -204,16 +218,16 @@ const (
 	Healed    PhaseName = "healed"    // the fault was undone
 	Agreed    PhaseName = "agreed"    // all nodes name the same members again; may be missing
 	Stopped   PhaseName = "stopped"   // publishers create no new messages, but retry old ones
-	Settled   PhaseName = "settled"   // messages that are published from now on only test the rooms
+	Probing   PhaseName = "settled"   // messages that are published from now on only test the rooms
 	Ended     PhaseName = "ended"     // the streams are checked for the last time
-	Collected PhaseName = "collected" // the copies are complete
+	Collected PhaseName = "collected" // the replicas are complete
 )
 
 // Phase is a moment of the run.
 type Phase struct {
 	Name PhaseName `json:"name"`
 	Time int64     `json:"t"`
-	// Skipped is set for Settled only. It is the number of messages that were not even tried,
+	// Skipped is set for Probing only. It is the number of messages that were not even tried,
 	// because too many messages of their room waited for answers. This happens while a room is
 	// unavailable.
 	Skipped uint64 `json:"skipped,omitempty"`
@@ -240,4 +254,65 @@ func (h *History) At(name PhaseName) (int64, bool) {
 func Position(id string) (persistence.Position, bool) {
 	p, err := persistence.ParsePosition(id)
 	return p, err == nil
+}
+
+// Append is one attempt to append to a durable stream. All attempts for the same data have the same
+// producer, epoch and seq.
+type Append struct {
+	Stream   string  `json:"stream"`
+	Producer string  `json:"producer"`
+	Epoch    int     `json:"epoch"`
+	Seq      int     `json:"seq"`
+	SHA      string  `json:"sha"` // Digest of the data
+	Close    bool    `json:"close,omitempty"`
+	Node     string  `json:"node"`
+	Call     int64   `json:"call"`
+	Return   int64   `json:"ret"`
+	Outcome  Outcome `json:"outcome"`
+	Status   int     `json:"status,omitempty"`
+	Code     string  `json:"code,omitempty"` // the error code of a refusal
+}
+
+// Fetched is an answer to a reader of a durable stream. Each reader begins at the start of the stream.
+type Fetched struct {
+	Stream  string `json:"stream"`
+	Reader  string `json:"reader"`
+	Node    string `json:"node"`
+	Time    int64  `json:"t"`
+	Size    int    `json:"size"`           // how many bytes the reader has now
+	SHA     string `json:"sha"`            // Digest of all these bytes
+	Data    string `json:"data,omitempty"` // the new bytes; only from the reader that gets the final content
+	End     bool   `json:"end,omitempty"`  // there was no more data at that moment
+	Closed  bool   `json:"closed,omitempty"`
+	Refused int    `json:"refused,omitempty"` // the status if the server refused the request
+}
+
+// Temporary reports whether the same request may be accepted later if it was refused with this
+// status.
+func Temporary(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+}
+
+// FinalReader is the reader that gets the final content of each durable stream.
+const FinalReader = "final"
+
+// Digest returns the SHA-256 hash of a message's event name followed by its data, in hex. parlor
+// inspect prints the same hash.
+func Digest(event string, data []byte) string {
+	h := sha256.New()
+	h.Write([]byte(event))
+	h.Write(data)
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// UUID returns the UUID in the data of a message. It is empty if no publisher of this test has sent
+// the message.
+func UUID(data []byte) string {
+	var m struct {
+		UUID string `json:"uuid"`
+	}
+	if json.Unmarshal(data, &m) != nil {
+		return ""
+	}
+	return m.UUID
 }

@@ -2,20 +2,12 @@ package network
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"runtime"
 	"syscall"
 )
-
-// insideVariable is the environment variable that Enter sets for the process that it starts.
-const insideVariable = "PARLOR_FAULTS_INSIDE"
-
-// Inside reports whether this process runs in its own namespaces.
-func Inside() bool { return os.Getenv(insideVariable) != "" }
 
 // Available returns an error that says what this machine lacks for namespaces, or nil.
 func Available() error {
@@ -25,16 +17,16 @@ func Available() error {
 		}
 	}
 	cmd := exec.Command("true")
-	cmd.SysProcAttr = privately()
+	cmd.SysProcAttr = ownNamespaces()
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("make namespaces: %w", err)
 	}
 	return nil
 }
 
-// privately returns attributes for a process with its own network, mount and process namespaces.
+// ownNamespaces returns attributes for a process with its own network, mount and process namespaces.
 // For users other than root it also gets a user namespace, in which they are root.
-func privately() *syscall.SysProcAttr {
+func ownNamespaces() *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
 		// If this process is killed, the child is killed, too. All other processes in the namespace
@@ -49,30 +41,20 @@ func privately() *syscall.SysProcAttr {
 	return attr
 }
 
-// Enter runs this program again in new namespaces, with the same arguments. It forwards interrupts
-// and returns the exit code.
+// Enter runs this program again in new namespaces, with the same arguments. It returns the exit
+// code. When ctx ends, that process gets SIGTERM.
 func Enter(ctx context.Context) (int, error) {
 	// The kernel sends Pdeathsig as soon as this thread ends, even if the process continues.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
+	cmd := exec.CommandContext(ctx, "/proc/self/exe", os.Args[1:]...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = privately()
-	// A terminal sends an interrupt to both processes. This one must survive it, and wait for the
-	// child.
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
-	defer signal.Stop(signals)
-	if err := cmd.Start(); err != nil {
+	cmd.SysProcAttr = ownNamespaces()
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	if err := cmd.Run(); cmd.ProcessState == nil {
 		return 0, fmt.Errorf("start in namespaces: %w", err)
-	}
-	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) })()
-	err := cmd.Wait()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		return 0, err
 	}
 	return cmd.ProcessState.ExitCode(), nil
 }

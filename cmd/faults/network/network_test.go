@@ -48,22 +48,18 @@ func TestMain(m *testing.M) {
 }
 
 func TestLoopback(t *testing.T) {
-	var n network.Loopback
-	a, err := n.Host(0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, _ := n.Host(1)
+	var n network.Network
+	a, b := n.Address(0), n.Address(1)
 	if !net.ParseIP(a).IsLoopback() || !net.ParseIP(b).IsLoopback() || a == b {
 		t.Errorf("hosts %s and %s", a, b)
 	}
-	if hub := n.Hub(); !net.ParseIP(hub).IsLoopback() || hub == a || hub == b {
-		t.Errorf("the harness is at %s", hub)
+	if runner := n.Address(network.Runner); !net.ParseIP(runner).IsLoopback() || runner == a || runner == b {
+		t.Errorf("the runner is at %s", runner)
 	}
 	if err := n.Block(0, 1); !errors.Is(err, network.ErrNoLinks) {
 		t.Errorf("block: %v", err)
 	}
-	if err := n.Lose(0, 1); !errors.Is(err, network.ErrNoLinks) {
+	if err := n.Lose(0, 1, 1); !errors.Is(err, network.ErrNoLinks) {
 		t.Errorf("lose: %v", err)
 	}
 	if err := n.Heal(); err != nil {
@@ -90,7 +86,7 @@ func TestNamespaces(t *testing.T) {
 }
 
 func testLinks(t *testing.T) {
-	n, err := network.NewNamespaces()
+	n, err := network.NewNamespaces(2)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,15 +96,7 @@ func testLinks(t *testing.T) {
 	}
 	var addresses []string
 	for i := range 2 {
-		host, err := n.Host(i)
-		if err != nil {
-			t.Fatal(err)
-		}
-		again, err := n.Host(i)
-		if err != nil || again != host {
-			t.Fatalf("asked again: %s, %v", again, err)
-		}
-		addresses = append(addresses, net.JoinHostPort(host, "5000"))
+		addresses = append(addresses, net.JoinHostPort(n.Address(i), "5000"))
 		listen := child(n.Command(i, []string{exe}), "listen", addresses[i])
 		out, err := listen.StdoutPipe()
 		if err != nil {
@@ -125,14 +113,14 @@ func testLinks(t *testing.T) {
 	reach := func(from, to int) bool {
 		return child(n.Command(from, []string{exe}), "dial", addresses[to]).Run() == nil
 	}
-	fromHub := func(to int) bool { return child([]string{exe}, "dial", addresses[to]).Run() == nil }
+	fromRunner := func(to int) bool { return child([]string{exe}, "dial", addresses[to]).Run() == nil }
 	check := func(what string, want bool) {
 		t.Helper()
 		if reach(0, 1) != want || reach(1, 0) != want {
 			t.Errorf("%s: reached each other, want %v", what, want)
 		}
-		if !fromHub(0) || !fromHub(1) {
-			t.Errorf("%s: the harness does not reach a host", what)
+		if !fromRunner(0) || !fromRunner(1) {
+			t.Errorf("%s: the runner does not reach a host", what)
 		}
 	}
 	must := func(err error) {
@@ -146,12 +134,12 @@ func testLinks(t *testing.T) {
 	check("blocked", false)
 	must(n.Heal())
 	check("healed", true)
-	must(n.Lose(1, 1))
+	must(n.Lose(0, 1, 1))
 	check("all lost", false)
 	must(n.Heal())
 	check("healed again", true)
-	if _, err := n.Host(1000); err == nil {
-		t.Error("got a host 1000")
+	if _, err := network.NewNamespaces(1000); err == nil {
+		t.Error("got 1000 hosts")
 	}
 }
 

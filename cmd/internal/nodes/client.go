@@ -55,9 +55,9 @@ type Refusal struct {
 func (r *Refusal) Error() string { return fmt.Sprintf("answered %d: %.200s", r.Status, r.Text) }
 
 func refusalOf(a Answer) *Refusal {
-	no := &Refusal{Status: a.Status, Text: string(a.Body)}
-	_ = json.Unmarshal(a.Body, no) // the answer of a proxy may not be JSON
-	return no
+	refusal := &Refusal{Status: a.Status, Text: string(a.Body)}
+	_ = json.Unmarshal(a.Body, refusal) // the answer of a proxy may not be JSON
+	return refusal
 }
 
 // Receipt is the answer to an accepted publish.

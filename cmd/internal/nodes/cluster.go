@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/parlor-sse/parlor/actors"
 )
@@ -33,6 +34,21 @@ func All[T any](all []T, do func(T) error) error {
 	}
 	work.Wait()
 	return errors.Join(errs...)
+}
+
+// startTimeout is how long a node may take to become ready.
+const startTimeout = time.Minute
+
+// StartAll starts nodes, all at the same time, and waits until they are ready.
+func StartAll(ctx context.Context, all ...*Node) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	return All(all, func(n *Node) error { return n.Restart(ctx) })
+}
+
+// KillAll kills nodes, all at the same time, as a power failure would.
+func KillAll(all ...*Node) {
+	_ = All(all, func(n *Node) error { n.Kill(); return nil })
 }
 
 // Settled returns nil if nodes form one cluster and have handed over all rooms. Otherwise the error
@@ -65,14 +81,7 @@ func Settled(rings map[string]actors.RingInfo) error {
 
 // MakeKeys runs parlor to create the certificates and keys for nodes with these names.
 func MakeKeys(ctx context.Context, parlor, dir string, names ...string) error {
-	p, err := Start(Command(ctx, parlor, append([]string{"cert", "--out", dir}, names...)...))
-	if err != nil {
-		return err
-	}
-	if code, err := p.Wait(ctx); err != nil || code != 0 {
-		return fmt.Errorf("make keys: exit code %d, %v: %s", code, err, p.Said())
-	}
-	return nil
+	return Run(ctx, append([]string{parlor, "cert", "--out", dir}, names...))
 }
 
 // KeyFlags returns the flags with which a node uses the files from MakeKeys.

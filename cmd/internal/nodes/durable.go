@@ -66,9 +66,9 @@ type Piece struct {
 	Closed   bool   // there will never be more data
 }
 
-// silence is how long an answer may pause before it counts as broken. Servers send a heartbeat every
+// readTimeout is how long an answer may pause before it counts as broken. Servers send a heartbeat every
 // 15 s.
-const silence = 20 * time.Second
+const readTimeout = 20 * time.Second
 
 // ReadDurable sends one request for the data from an offset on, and calls got with each piece of the
 // answer. An event stream has many pieces. It ends with an error, unless the durable stream is closed.
@@ -76,7 +76,7 @@ const silence = 20 * time.Second
 func (c *Client) ReadDurable(ctx context.Context, path, offset string, mode ReadMode, got func(Piece) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(silence, func() { cancel(fmt.Errorf("silent for %v", silence)) })
+	timer := time.AfterFunc(readTimeout, func() { cancel(fmt.Errorf("silent for %v", readTimeout)) })
 	defer timer.Stop()
 	query, header := url.Values{"offset": {offset}}, make(http.Header)
 	if mode != CatchUp {
@@ -152,6 +152,6 @@ type timedReader struct {
 
 func (r *timedReader) Read(p []byte) (int, error) {
 	n, err := r.Reader.Read(p)
-	r.timer.Reset(silence)
+	r.timer.Reset(readTimeout)
 	return n, err
 }

@@ -38,8 +38,18 @@ func Command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	// By default, the race detector delays the end of a program.
 	cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0")
 	cmd.WaitDelay = 2 * time.Second // a grandchild may keep the output open
-	tie(cmd)
+	endWithParent(cmd)
 	return cmd
+}
+
+// Run runs command lines one after the other, and stops at the first one that fails.
+func Run(ctx context.Context, lines ...[]string) error {
+	for _, args := range lines {
+		if out, err := Command(ctx, args[0], args[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(out))
+		}
+	}
+	return nil
 }
 
 // Start starts a process.
@@ -65,14 +75,14 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 // the line that the process writes there. If the process fails to do so, StartReady kills it, and
 // returns it with the error.
 func StartReady(ctx context.Context, cmd *exec.Cmd) (p *Process, line string, err error) {
-	ready, tell, err := os.Pipe()
+	ready, writer, err := os.Pipe()
 	if err != nil {
 		return nil, "", err
 	}
 	defer ready.Close()
-	cmd.ExtraFiles = []*os.File{tell}
+	cmd.ExtraFiles = []*os.File{writer}
 	p, err = Start(cmd)
-	_ = tell.Close() // the pipe must close when the process ends
+	_ = writer.Close() // the pipe must close when the process ends
 	if err != nil {
 		return nil, "", err
 	}
@@ -103,7 +113,7 @@ func (p *Process) Ended() bool {
 	}
 }
 
-// Eventually is like the function Eventually, but it stops waiting when the process has ended. Then
+// Eventually is like wait.Poll, but it stops waiting when the process has ended. Then
 // the error is ErrEnded.
 func (p *Process) Eventually(ctx context.Context, step string, check func() error) error {
 	ended := false

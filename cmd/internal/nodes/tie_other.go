@@ -1,7 +1,0 @@
-//go:build !linux
-
-package nodes
-
-import "os/exec"
-
-func tie(*exec.Cmd) {}
