@@ -22,9 +22,6 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// floorRole is the argument that makes this program run as the floor server.
-const floorRole = "--role=floor"
-
 // floor returns the simplest possible server of event streams. It accepts connections, answers with
 // the head of a stream, and sends every event to all connections in a loop of system calls.
 func floor(self string) bench.Peer {

@@ -8,8 +8,6 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/bench"
 )
 
-const floorRole = "--role=floor"
-
 func floor(string) bench.Peer { return bench.Peer{Name: "floor"} }
 
 func serveFloor() error { return errors.ErrUnsupported }

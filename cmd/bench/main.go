@@ -14,6 +14,9 @@ import (
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
+// floorRole is the argument that makes this program run as the floor server.
+const floorRole = "--role=floor"
+
 func main() {
 	ctx, stop := cli.UntilSignal()
 	code := cli.Report(os.Stderr, "bench", run(ctx, os.Args[1:]))
@@ -32,6 +35,6 @@ func run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
 		return cli.Usagef("the first argument is the path of the program parlor")
 	}
-	p := bench.Program{Name: "bench PARLOR", Self: []string{self, "-"}, Parlor: args[0], Beside: []bench.Peer{floor(self)}}
+	p := bench.Program{Name: "bench PARLOR", Self: []string{self, "-"}, Parlor: args[0], Baselines: []bench.Peer{floor(self)}}
 	return p.Main(ctx, args[1:], os.Stdout, os.Stderr)
 }

@@ -3,7 +3,8 @@
 // load test.
 //
 // The server and the readers are separate processes, so that the CPU time and the memory of each
-// can be measured separately.
+// can be measured separately. The function plan lists what is measured. Each measurement is a trial
+// with a new server.
 package bench
 
 import (
@@ -16,10 +17,10 @@ import (
 
 // Program is the benchmark command.
 type Program struct {
-	Name   string   // name in the help
-	Self   []string // command line that starts this program again, for the readers
-	Parlor string   // path of the parlor program
-	Beside []Peer   // other servers to measure
+	Name      string   // name in the help
+	Self      []string // command line that starts this program again, for the readers
+	Parlor    string   // path of the parlor program
+	Baselines []Peer   // servers that show the limit of the machine
 }
 
 // Peer is a type of server that can be measured.
@@ -31,14 +32,14 @@ type Peer struct {
 
 // Server is a running server.
 type Server struct {
-	Streams   string                                       // URL of a stream, with {room} in place of the room
-	Publish   []string                                     // URLs for publishing, one for each node, with {room}
-	Admin     string                                       // URL of Parlor's admin address; may be empty
-	Nodes     []string                                     // URLs of the admin addresses of all nodes, for profiles; may be empty
-	Token     string                                       // sent with each request; may be empty
-	Unordered bool                                         // the ids don't show the order, so messages are only counted
-	Make      func(ctx context.Context, room string) error // makes a room; nil if that happens by itself
-	Pids      func() ([]int, error)                        // the server's processes; nil if they are not known
+	Streams   string                // URL of a stream, with {room} in place of the room
+	Publish   []string              // URLs for publishing, one for each node, with {room}
+	Admin     string                // URL of Parlor's admin address; may be empty
+	Nodes     []string              // URLs of the admin addresses of all nodes, for profiles; may be empty
+	Token     string                // sent with each request; may be empty
+	Unordered bool                  // the ids don't show the order, so messages are only counted
+	Durable   bool                  // the rooms are durable streams
+	Pids      func() ([]int, error) // the server's processes; nil if they are not known
 	Stop      func()
 }
 
@@ -58,7 +59,7 @@ func (p Program) Main(ctx context.Context, args []string, stdout, stderr io.Writ
 	// the server, but there is enough memory.
 	debug.SetGCPercent(1000)
 	if len(args) == 1 && args[0] == readersRole {
-		return holdStreams()
+		return serveReaders()
 	}
 	o, err := p.parse(args, stdout)
 	if err != nil {

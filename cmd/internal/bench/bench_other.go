@@ -10,7 +10,7 @@ import (
 
 var errLinux = errors.New("bench needs Linux, for its readers and for the figures of processes")
 
-func holdStreams() error { return errLinux }
+func serveReaders() error { return errLinux }
 
 func (Program) loadTest(context.Context, options, io.Writer) error { return errLinux }
 

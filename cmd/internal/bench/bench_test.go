@@ -20,7 +20,7 @@ import (
 // TestMain lets the test program also run as a process of readers.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == readersRole {
-		if err := holdStreams(); err != nil {
+		if err := serveReaders(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

@@ -21,13 +21,10 @@ func (p Program) loadTest(ctx context.Context, o options, w io.Writer) error {
 	room := fmt.Sprintf("bench-load-%d-%d", os.Getpid(), time.Now().Unix())
 	most := o.streams[len(o.streams)-1]
 	perNode := (most + len(o.nodes) - 1) / len(o.nodes)
-	readers := make([]*worker, (perNode+perReader-1)/perReader*len(o.nodes))
-	for i := range readers {
-		var err error
-		if readers[i], err = p.startReaders(ctx); err != nil {
-			return err
-		}
-		defer readers[i].process.Kill()
+	var readers pool
+	defer readers.close()
+	if err := readers.grow(ctx, p.Self, (perNode+perReader-1)/perReader*len(o.nodes)); err != nil {
+		return err
 	}
 	spec := publishing{publishers: 1, rate: o.rate, duration: 24 * time.Hour, size: o.size, token: o.token}
 	for _, node := range o.nodes {
@@ -37,59 +34,45 @@ func (p Program) loadTest(ctx context.Context, o options, w io.Writer) error {
 	defer stop()
 	var sent published
 	var work sync.WaitGroup
-	work.Go(func() { sent, _ = publish(publishing, spec) }) // it ends when stop is called
+	work.Go(func() { sent = publish(publishing, spec) }) // it ends when stop is called
 
 	fmt.Fprintf(w, "%d nodes, %d processes of readers, %g messages a second\n\n", len(o.nodes), len(readers), o.rate)
 	var total, now report
 	open := 0
 	for _, streams := range o.streams {
-		reports := make([]report, len(readers))
-		err := nodes.All(indexes(readers), func(i int) (err error) {
+		opened, err := readers.askEach(func(i int) request {
 			more := share(streams, len(readers), i) - share(open, len(readers), i)
-			reports[i], err = readers[i].ask(order{
+			return request{
 				// The URL has no replay=0, so each stream starts with the newest messages, as for a
 				// new visitor of a page.
 				Open: more, URL: o.nodes[i%len(o.nodes)] + "/events?room={room}", Rooms: []string{room}, Token: o.token,
-				AtOnce: 256, Rate: float64(max(more, 1)) / o.ramp.Seconds(), From: sourceIP(i), Timeout: o.ramp + openTime, Reset: true,
-			})
-			return err
+				AtOnce: 256, Rate: float64(max(more, 1)) / o.ramp.Seconds(), From: sourceIP(i), Timeout: o.ramp + openTimeout, Reset: true,
+			}
 		})
 		if err != nil {
 			return err
-		}
-		var opened report
-		for i := range reports {
-			opened.add(&reports[i])
 		}
 		total.add(&opened)
 		open = streams
 		if err := nodes.Pause(ctx, o.duration); err != nil {
 			return err
 		}
-		if now, err = askAll(readers, order{Reset: true}); err != nil {
+		if now, err = readers.ask(request{Reset: true}); err != nil {
 			return err
 		}
 		total.add(&now)
 		fmt.Fprintf(w, "%6d streams: %d open after %.1f s, %d received, half within %.3f s, 99%% within %.3f s %s\n", streams, now.Open,
-			opened.Elapsed.Seconds(), now.Tally.Messages, now.Latency.quantile(0.5).Seconds(), now.Latency.quantile(0.99).Seconds(), opened.Error)
+			opened.Elapsed.Seconds(), now.Counts.Messages, now.Latency.quantile(0.5).Seconds(), now.Latency.quantile(0.99).Seconds(), opened.Error)
 	}
 	// Streams without any event may still wait as long as the threshold allows.
-	last, err := askAll(readers, order{Until: 1, Timeout: maxFirstEvent, Reset: true})
+	last, err := readers.ask(request{Until: 1, Timeout: maxFirstEvent, Reset: true})
 	if err != nil {
 		return err
 	}
 	total.add(&last)
 	stop()
 	work.Wait()
-	return judge(w, open, last.Waiting, &total, &sent)
-}
-
-func indexes[T any](list []T) []int {
-	all := make([]int, len(list))
-	for i := range all {
-		all[i] = i
-	}
-	return all
+	return checkThresholds(w, open, last.Waiting, &total, &sent)
 }
 
 // share returns how many of n things number i gets if they are distributed as evenly as possible.
@@ -102,13 +85,13 @@ const (
 	maxFirstEvent = 3 * time.Second
 )
 
-// judge prints the verdict. It returns ErrWrongDeliveries even if a threshold was missed, too. A
+// checkThresholds prints the verdict. It returns ErrWrongDeliveries even if a threshold was missed, too. A
 // stream that a node closes counts as a failed connection, because full nodes answer and then close
 // the stream. For a stream without any event, the time to the first event is infinite.
-func judge(w io.Writer, streams, waiting int, total *report, sent *published) error {
-	fmt.Fprintf(w, "\n%d published, %d of them not accepted; %d received", sent.Accepted+sent.Refused+sent.Unknown, sent.Refused+sent.Unknown, total.Tally.Messages)
-	if remarks := (check{Tally: total.Tally}).remarks(); remarks != "" {
-		fmt.Fprintf(w, ": %s", remarks)
+func checkThresholds(w io.Writer, streams, waiting int, total *report, sent *published) error {
+	fmt.Fprintf(w, "\n%d published, %d of them not accepted; %d received", sent.Accepted+sent.Refused+sent.Unknown, sent.Refused+sent.Unknown, total.Counts.Messages)
+	if problems := (check{Counts: total.Counts}).problems(); problems != "" {
+		fmt.Fprintf(w, ": %s", problems)
 	}
 	if sent.err != nil {
 		fmt.Fprintf(w, "\na message that was not accepted: %v", sent.err)
@@ -137,7 +120,7 @@ func judge(w io.Writer, streams, waiting int, total *report, sent *published) er
 		}
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", t.what, t.value, t.bound, verdict)
 	}
-	if total.Tally.wrong() {
+	if total.Counts.wrong() {
 		result = ErrWrongDeliveries
 	}
 	tw.Flush()

@@ -16,9 +16,9 @@ import (
 	"github.com/parlor-sse/parlor/httpfront/auth"
 )
 
-const about = `Measures the server on this machine. With --nodes it puts streams on the nodes
-of a running cluster, in stages, and ends with status 1 unless they take them
-well. Only loopback addresses are ever contacted.`
+const about = `Measures the server on this machine. With --nodes it opens streams at the nodes
+of a running cluster, in stages, and ends with status 1 if they miss a
+threshold. Only loopback addresses are ever contacted.`
 
 // scenarioNames lists the scenarios in the order in which they run.
 var scenarioNames = []string{"fanout", "flood", "idle", "latency", "publish", "connect", "cluster", "rooms", "durable"}
@@ -64,7 +64,7 @@ func (p Program) parse(args []string, w io.Writer) (options, error) {
 	fs.DurationVar(&o.duration, "duration", o.duration, "`DURATION`: length of each measurement")
 	fs.DurationVar(&o.warmup, "warmup", o.warmup, "`DURATION`: traffic before each measurement")
 	fs.IntVar(&o.size, "size", o.size, "`BYTES`: size of a message")
-	fs.Float64Var(&o.rate, "rate", 10, "`N`: messages a second to all streams, where they are paced; with --nodes 0.5 unless it is set")
+	fs.Float64Var(&o.rate, "rate", 10, "`N`: messages a second to all streams, in scenarios with a fixed rate; with --nodes 0.5 unless it is set")
 	fs.Float64Var(&o.floodRate, "flood-rate", 0, "`N`: messages a second of flood; 0 is as fast as they are answered")
 	fs.IntVar(&o.publishers, "publishers", o.publishers, "`N`: concurrent publishers of flood")
 	fs.IntVar(&o.rooms, "rooms", o.rooms, "`N`: idle rooms on disk")
@@ -79,7 +79,7 @@ func (p Program) parse(args []string, w io.Writer) (options, error) {
 	fs.BoolVar(&o.peers, "peers", false, "measure other servers as well, if they are installed")
 	fs.Func("target", "`URL`: a server that is running already, on this machine (default: none, one is started)", setURL(&o.target))
 	fs.Func("target-admin", "`URL`: that server's admin address (default: none)", setURL(&o.targetAdmin))
-	fs.IntVar(&o.targetPID, "target-pid", 0, "`ID`: process id of that server, to measure what it costs; 0 for none")
+	fs.IntVar(&o.targetPID, "target-pid", 0, "`ID`: process id of that server, to measure its CPU time and memory; 0 for none")
 	fs.Func("nodes", "`URL,...`: nodes that run already, for a load test in stages (default: none)", func(text string) error {
 		for node := range strings.SplitSeq(text, ",") {
 			o.nodes = append(o.nodes, "")
@@ -97,7 +97,7 @@ func (p Program) parse(args []string, w io.Writer) (options, error) {
 	if _, err := fs.Parse(args, 0, 0, w); err != nil {
 		return o, err
 	}
-	return o, o.settle(fs.FlagSet)
+	return o, o.validate(fs.FlagSet)
 }
 
 func (o *options) setStreams(text string) error {
@@ -156,28 +156,28 @@ const (
 	maxDuration = 10 * time.Minute
 )
 
-// settle sets the defaults that depend on --nodes, and returns all mistakes in the options.
-func (o *options) settle(fs *flag.FlagSet) error {
-	var complaints []error
+// validate sets the defaults that depend on --nodes, and returns all mistakes in the options.
+func (o *options) validate(fs *flag.FlagSet) error {
+	var errs []error
 	require := func(ok bool, format string, args ...any) {
 		if !ok {
-			complaints = append(complaints, cli.Usagef(format, args...))
+			errs = append(errs, cli.Usagef(format, args...))
 		}
 	}
-	given := make(map[string]bool)
+	isSet := make(map[string]bool)
 	fs.Visit(func(f *flag.Flag) {
-		given[f.Name] = true
+		isSet[f.Name] = true
 		useful := []string{"nodes", "streams", "ramp", "duration", "rate", "size", "token-file"}
-		require(len(o.nodes) == 0 || slices.Contains(useful, f.Name), "--%s is of no use with --nodes", f.Name)
+		require(len(o.nodes) == 0 || slices.Contains(useful, f.Name), "--%s has no effect with --nodes", f.Name)
 	})
 	defaultStreams, defaultRate := []int{1000, 5000}, 10.0
 	if len(o.nodes) > 0 {
 		defaultStreams, defaultRate = []int{1000, 5000, 10_000, 50_000}, 0.5
 	}
-	if !given["streams"] {
+	if !isSet["streams"] {
 		o.streams = defaultStreams
 	}
-	if !given["rate"] {
+	if !isSet["rate"] {
 		o.rate = defaultRate
 	}
 	for _, n := range append(o.streams, o.idleStreams) {
@@ -197,7 +197,7 @@ func (o *options) settle(fs *flag.FlagSet) error {
 	require(o.target == "" || len(o.serverArgs) == 0, "--server-args is for a server that bench starts, not for --target")
 	require(o.target != "" || o.targetAdmin == "" && o.targetPID == 0, "--target-admin and --target-pid need --target")
 	require(o.target != "" || len(o.nodes) > 0 || o.token == "", "--token-file needs --target or --nodes")
-	require(len(o.nodes) > 0 || !given["ramp"], "--ramp is of a load test; it needs --nodes")
+	require(len(o.nodes) > 0 || !isSet["ramp"], "--ramp is for a load test; it needs --nodes")
 	require(o.targetPID >= 0, "--target-pid must be a process id")
-	return errors.Join(complaints...)
+	return errors.Join(errs...)
 }

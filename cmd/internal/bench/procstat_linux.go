@@ -1,13 +1,16 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -31,27 +34,29 @@ func cpuOf(pids []int) (time.Duration, error) {
 // RAM.
 func memoryOf(pids []int) (private, resident float64, err error) {
 	for _, pid := range pids {
-		values := make(map[string]float64)
-		for _, file := range []string{"status", "smaps_rollup"} {
-			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
-			if err != nil && file == "status" {
-				return 0, 0, err
-			}
-			for line := range strings.Lines(string(text)) {
-				if f := strings.Fields(line); len(f) == 3 && f[2] == "kB" {
-					kilobytes, _ := strconv.ParseFloat(f[1], 64)
-					values[f[0]] = kilobytes * 1024
-				}
-			}
+		proc, err := procfs.NewProc(pid)
+		if err != nil {
+			return 0, 0, err
 		}
-		if shared := values["Pss_Anon:"] + values["Pss_Shmem:"]; shared > 0 {
-			private += shared
-		} else {
-			private += values["RssAnon:"]
+		status, err := proc.NewStatus()
+		if err != nil {
+			return 0, 0, err
 		}
-		resident += values["VmRSS:"]
+		private += cmp.Or(proportionalMemory(pid), float64(status.RssAnon))
+		resident += float64(status.VmRSS)
 	}
 	return private, resident, nil
+}
+
+// proportionalMemory returns a process's share of anonymous and shared memory in bytes, or 0 if it is
+// unknown. Package procfs does not have these two fields.
+func proportionalMemory(pid int) (total float64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
+	for _, field := range regexp.MustCompile(`Pss_(?:Anon|Shmem): +(\d+) kB`).FindAllStringSubmatch(string(text), -1) {
+		kilobytes, _ := strconv.ParseFloat(field[1], 64)
+		total += kilobytes * 1024
+	}
+	return total
 }
 
 // socketSlabs are the kernel's caches for sockets, their files, and their entries in epoll sets.
@@ -61,13 +66,11 @@ var socketSlabs = []string{"TCP", "TCPv6", "sock_inode_cache", "filp", "lsm_file
 // It returns 0 if this process is not root. The real value is a little higher, because the kernel
 // has merged some caches with others, and those are not included.
 func socketMemory() (total float64) {
-	text, _ := os.ReadFile("/proc/slabinfo")
+	proc, _ := procfs.NewDefaultFS()
+	info, _ := proc.SlabInfo()
 	active, size := make(map[string]float64), make(map[string]float64)
-	for line := range strings.Lines(string(text)) {
-		if f := strings.Fields(line); len(f) > 3 { // name, active objects, objects, size, …
-			active[f[0]], _ = strconv.ParseFloat(f[1], 64)
-			size[f[0]], _ = strconv.ParseFloat(f[3], 64)
-		}
+	for _, slab := range info.Slabs {
+		active[slab.Name], size[slab.Name] = float64(slab.ObjActive), float64(slab.ObjSize)
 	}
 	for _, name := range socketSlabs {
 		total += active[name] * size[name]
@@ -100,18 +103,22 @@ func maxFiles() int {
 
 // environment returns the properties of the machine that affect the results.
 func environment(dir string) map[string]string {
-	read := func(path, after string) string {
-		text, _ := os.ReadFile(path)
-		_, rest, _ := strings.Cut(string(text), after)
-		line, _, _ := strings.Cut(rest, "\n")
-		return strings.Trim(line, " \t:")
-	}
 	var fs unix.Statfs_t
 	_ = unix.Statfs(dir, &fs)
-	return map[string]string{
-		"go": runtime.Version(), "cpus": strconv.Itoa(runtime.NumCPU()),
-		"kernel": read("/proc/sys/kernel/osrelease", ""), "cpu": read("/proc/cpuinfo", "model name"),
-		"memory": read("/proc/meminfo", "MemTotal"), "load": read("/proc/loadavg", ""),
+	proc, _ := procfs.NewDefaultFS()
+	kernel, _ := proc.SysctlStrings("kernel.osrelease")
+	e := map[string]string{
+		"go": runtime.Version(), "cpus": strconv.Itoa(runtime.NumCPU()), "kernel": strings.Join(kernel, " "),
 		"fileSystem": fmt.Sprintf("%#x", fs.Type), // fsync is free on tmpfs (0x1021994)
 	}
+	if cpus, _ := proc.CPUInfo(); len(cpus) > 0 {
+		e["cpu"] = cpus[0].ModelName
+	}
+	if info, _ := proc.Meminfo(); info.MemTotal != nil {
+		e["memory"] = fmt.Sprint(*info.MemTotal, " kB")
+	}
+	if load, err := proc.LoadAvg(); err == nil {
+		e["load"] = fmt.Sprint(load.Load1, load.Load5, load.Load15)
+	}
+	return e
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,8 +21,8 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// answerTime is the timeout of a publish, including the answer.
-const answerTime = 15 * time.Second
+// answerTimeout is the timeout of a publish, including the answer.
+const answerTimeout = 15 * time.Second
 
 // maxFailures is how many messages in a row may fail before a publisher stops.
 const maxFailures = 20
@@ -51,13 +52,11 @@ type published struct {
 func (p *published) add(o *published) {
 	p.Accepted, p.Refused, p.Unknown, p.Late = p.Accepted+o.Accepted, p.Refused+o.Refused, p.Unknown+o.Unknown, p.Late+o.Late
 	p.answer.add(&o.answer)
-	if p.err == nil {
-		p.err = o.err
-	}
+	p.err = cmp.Or(p.err, o.err)
 }
 
 // publish runs the publishers. Each of them waits for the answer before it sends the next message.
-func publish(ctx context.Context, spec publishing) (published, error) {
+func publish(ctx context.Context, spec publishing) published {
 	var total published
 	var mu sync.Mutex
 	var next atomic.Int64 // index of the next URL, if each gets one message
@@ -86,7 +85,7 @@ func publish(ctx context.Context, spec publishing) (published, error) {
 				} else if time.Since(begin) >= spec.duration {
 					break
 				}
-				p.one(ctx, spec.urls[at])
+				p.publishOne(ctx, spec.urls[at])
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -95,7 +94,7 @@ func publish(ctx context.Context, spec publishing) (published, error) {
 	}
 	work.Wait()
 	total.elapsed = time.Since(begin)
-	return total, context.Cause(ctx)
+	return total
 }
 
 // publisher sends one message after the other.
@@ -117,26 +116,26 @@ type sender interface {
 }
 
 func newPublisher(spec publishing, seed uint64) *publisher {
-	p := &publisher{sender: &poster{token: spec.token}, size: spec.size, rng: rand.New(rand.NewPCG(seed, uint64(time.Now().UnixNano())))}
+	p := &publisher{sender: &httpSender{token: spec.token}, size: spec.size, rng: rand.New(rand.NewPCG(seed, uint64(time.Now().UnixNano())))}
 	if strings.HasPrefix(spec.urls[0], natsScheme) {
-		p.sender = &natsClient{}
+		p.sender = &natsSender{}
 	}
 	return p
 }
 
-// one sends one message and counts the result.
-func (p *publisher) one(ctx context.Context, url string) {
+// publishOne sends one message and counts the result.
+func (p *publisher) publishOne(ctx context.Context, url string) {
 	sent := time.Now()
 	p.message = appendMessage(p.message[:0], p.size, p.rng)
 	err := p.sender.send(url, p.message)
-	var no *nodes.Refusal
+	var refusal *nodes.Refusal
 	switch {
 	case err == nil:
 		p.Accepted++
 		p.answer.record(time.Since(sent))
 		p.failures = 0
 		return
-	case errors.As(err, &no):
+	case errors.As(err, &refusal):
 		p.Refused++
 	default:
 		p.Unknown++
@@ -152,7 +151,7 @@ type connection struct {
 	host string   // the host of conn
 	in   *bufio.Reader
 
-	timeout time.Duration // timeout for an answer; 0 means answerTime
+	timeout time.Duration // timeout for an answer; 0 means answerTimeout
 }
 
 func (c *connection) close() {
@@ -162,32 +161,32 @@ func (c *connection) close() {
 	}
 }
 
-// reach connects to the host, unless it is already connected, and sets the deadline for the next
+// connect connects to the host, unless it is already connected, and sets the deadline for the next
 // answer.
-func (c *connection) reach(host string) (fresh bool, err error) {
+func (c *connection) connect(host string) (fresh bool, err error) {
 	if c.host != host {
 		c.close()
 	}
 	if fresh = c.conn == nil; fresh {
-		conn, err := net.DialTimeout("tcp", host, answerTime)
+		conn, err := net.DialTimeout("tcp", host, answerTimeout)
 		if err != nil {
 			return false, err
 		}
 		c.conn, c.host, c.in = conn, host, bufio.NewReader(conn)
 	}
-	return fresh, c.conn.SetDeadline(time.Now().Add(cmp.Or(c.timeout, answerTime)))
+	return fresh, c.conn.SetDeadline(time.Now().Add(cmp.Or(c.timeout, answerTimeout)))
 }
 
-// poster publishes by POST. It implements only the necessary part of HTTP, because the client of
+// httpSender publishes by POST. It implements only the necessary part of HTTP, because the client of
 // net/http needs as much CPU time as a server, and both run on the same machine.
-type poster struct {
+type httpSender struct {
 	connection
 	token   string // may be empty
 	request []byte
 	body    []byte // of the last answer
 }
 
-func (p *poster) send(url string, message []byte) error {
+func (p *httpSender) send(url string, message []byte) error {
 	host, target, _ := strings.Cut(strings.TrimPrefix(url, "http://"), "/")
 	p.request = append(append(append(append(p.request[:0], "POST /"...), target...), " HTTP/1.1\r\nHost: "...), host...)
 	if p.token != "" {
@@ -204,8 +203,8 @@ func (p *poster) send(url string, message []byte) error {
 }
 
 // exchange sends the request and reads the answer.
-func (p *poster) exchange(host string) (status int, err error) {
-	if _, err := p.reach(host); err != nil {
+func (p *httpSender) exchange(host string) (status int, err error) {
+	if _, err := p.connect(host); err != nil {
 		return 0, err
 	}
 	if _, err := p.conn.Write(p.request); err != nil {
@@ -235,4 +234,69 @@ func (p *poster) exchange(host string) (status int, err error) {
 		p.close()
 	}
 	return status, err
+}
+
+// natsScheme is the start of the URL of a subject: nats://HOST:PORT/SUBJECT.
+const natsScheme = "nats://"
+
+// natsSender publishes to JetStream. It implements only a small part of the NATS protocol. Each
+// message names the inbox of the client, where the answer arrives.
+type natsSender struct {
+	connection
+	inbox   string
+	request []byte
+}
+
+func (c *natsSender) send(url string, message []byte) error {
+	host, subject, _ := strings.Cut(strings.TrimPrefix(url, natsScheme), "/")
+	fresh, err := c.connect(host)
+	if err != nil {
+		return err
+	}
+	c.request = c.request[:0]
+	if fresh {
+		c.inbox = fmt.Sprintf("_INBOX.%016x", rand.Uint64())
+		c.request = fmt.Appendf(c.request, "CONNECT {\"verbose\":false}\r\nSUB %s 1\r\n", c.inbox)
+	}
+	c.request = fmt.Appendf(c.request, "PUB %s %s %d\r\n%s\r\n", subject, c.inbox, len(message), message)
+	if _, err := c.conn.Write(c.request); err != nil {
+		return err
+	}
+	body, err := c.answer()
+	if err != nil {
+		return err
+	}
+	var answer struct {
+		Error *struct{ Code int }
+	}
+	if err := json.Unmarshal(body, &answer); err != nil {
+		return fmt.Errorf("answer %q: %w", body, err)
+	}
+	if answer.Error != nil {
+		return &nodes.Refusal{Status: answer.Error.Code, Text: string(body)}
+	}
+	return nil
+}
+
+// answer reads until a message arrives, and returns it.
+func (c *natsSender) answer() ([]byte, error) {
+	for {
+		line, err := c.in.ReadSlice('\n')
+		if err != nil {
+			return nil, err
+		}
+		switch fields := bytes.Fields(line); string(fields[0]) {
+		case "MSG": // the last field is the size
+			size, _ := strconv.Atoi(string(fields[len(fields)-1]))
+			body := make([]byte, size+len("\r\n"))
+			_, err := io.ReadFull(c.in, body)
+			return body, err
+		case "PING":
+			if _, err := io.WriteString(c.conn, "PONG\r\n"); err != nil {
+				return nil, err
+			}
+		case "-ERR":
+			return nil, fmt.Errorf("NATS says %s", line)
+		}
+	}
 }

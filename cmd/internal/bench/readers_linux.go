@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,8 +21,8 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// order is a request to a process of readers. The process answers each one with a report.
-type order struct {
+// request is what a process of readers is asked to do. The process answers each one with a report.
+type request struct {
 	Close     bool          // first close all streams
 	Open      int           // how many streams to open
 	URL       string        // of a stream; {room} is replaced by one of Rooms
@@ -46,7 +47,7 @@ type report struct {
 	Behind  uint64        // messages that are still missing in open streams
 	Error   string        // example of an error in opening streams
 	Elapsed time.Duration // time for opening
-	Tally   tally
+	Counts  counts
 	Latency histogram // from publishing to arrival
 	Head    histogram // from connecting to the end of the answer's head
 	First   histogram // from connecting to the first message of a stream
@@ -55,10 +56,8 @@ type report struct {
 func (r *report) add(o *report) {
 	r.Open, r.Waiting, r.Closed, r.Failed, r.Behind = r.Open+o.Open, r.Waiting+o.Waiting, r.Closed+o.Closed, r.Failed+o.Failed, r.Behind+o.Behind
 	r.Elapsed = max(r.Elapsed, o.Elapsed)
-	if r.Error == "" {
-		r.Error = o.Error
-	}
-	r.Tally.add(o.Tally)
+	r.Error = cmp.Or(r.Error, o.Error)
+	r.Counts.add(o.Counts)
 	r.Latency.add(&o.Latency)
 	r.Head.add(&o.Head)
 	r.First.add(&o.First)
@@ -71,7 +70,7 @@ type readers struct {
 	mu      sync.Mutex
 	streams []*stream // guarded by mu, with their content; by file descriptor, with nil for others
 	report  report    // guarded by mu
-	order   order     // guarded by mu; the last one that opened streams
+	request request   // guarded by mu; the last one that opened streams
 	now     time.Time // guarded by mu; when the current piece arrived
 }
 
@@ -80,13 +79,13 @@ type stream struct {
 	fd     int
 	begun  time.Time
 	reader *nodes.Reader
-	order  nodes.Order
+	ids    nodes.Order
 	got    uint64 // messages, including those that were reported as lost
 }
 
-// holdStreams is the main function of a process of readers. It executes the orders from its
+// serveReaders is the main function of a process of readers. It executes the requests from its
 // standard input until that ends.
-func holdStreams() error {
+func serveReaders() error {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return err
@@ -95,33 +94,33 @@ func holdStreams() error {
 	go r.read()
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
-		var o order
-		if err := in.Decode(&o); errors.Is(err, io.EOF) {
+		var req request
+		if err := in.Decode(&req); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
 		}
-		if err := out.Encode(r.do(o)); err != nil {
+		if err := out.Encode(r.do(req)); err != nil {
 			return err
 		}
 	}
 }
 
-func (r *readers) do(o order) report {
-	if o.Close {
+func (r *readers) do(req request) report {
+	if req.Close {
 		r.mu.Lock()
 		for _, s := range r.streams {
 			r.drop(s)
 		}
 		r.mu.Unlock()
 	}
-	if o.Open > 0 {
-		r.open(o)
+	if req.Open > 0 {
+		r.open(req)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), o.Timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), req.Timeout)
 	defer cancel()
 	_ = wait.Poll(ctx, "all messages", func() error { // the report says what is missing
-		if r.count(o.Until) > 0 {
+		if r.count(req.Until) > 0 {
 			return errors.New("some are missing")
 		}
 		return nil
@@ -129,7 +128,7 @@ func (r *readers) do(o order) report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	result := r.report
-	if o.Reset {
+	if req.Reset {
 		r.report = report{}
 	}
 	return result
@@ -155,19 +154,19 @@ func (r *readers) count(until uint64) (behind uint64) {
 }
 
 // open opens streams, and returns when each of them is open or has failed.
-func (r *readers) open(o order) {
+func (r *readers) open(req request) {
 	r.mu.Lock()
-	r.order = o
-	r.order.Poll = 0 // read immediately until all streams are open
+	r.request = req
+	r.request.Poll = 0 // read immediately until all streams are open
 	r.mu.Unlock()
 	begun, next := time.Now(), make(chan int)
-	ctx, cancel := context.WithDeadline(context.Background(), begun.Add(o.Timeout))
+	ctx, cancel := context.WithDeadline(context.Background(), begun.Add(req.Timeout))
 	defer cancel()
 	var dialing sync.WaitGroup
-	for range min(o.AtOnce, o.Open) {
+	for range min(req.AtOnce, req.Open) {
 		dialing.Go(func() {
 			for i := range next {
-				if err := r.dial(ctx, o, o.Rooms[i%len(o.Rooms)]); err != nil {
+				if err := r.dial(ctx, req, req.Rooms[i%len(req.Rooms)]); err != nil {
 					r.mu.Lock()
 					r.report.Failed, r.report.Error = r.report.Failed+1, err.Error()
 					r.mu.Unlock()
@@ -175,9 +174,9 @@ func (r *readers) open(o order) {
 			}
 		})
 	}
-	for i := range o.Open {
-		if o.Rate > 0 {
-			time.Sleep(time.Until(begun.Add(time.Duration(float64(i) / o.Rate * float64(time.Second)))))
+	for i := range req.Open {
+		if req.Rate > 0 {
+			time.Sleep(time.Until(begun.Add(time.Duration(float64(i) / req.Rate * float64(time.Second)))))
 		}
 		next <- i
 	}
@@ -186,16 +185,16 @@ func (r *readers) open(o order) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.report.Elapsed += time.Since(begun)
-	r.order.Poll = o.Poll
+	r.request.Poll = req.Poll
 }
 
 // dial opens one stream and passes it to the thread that reads.
-func (r *readers) dial(ctx context.Context, o order, room string) error {
-	target, err := url.Parse(perRoom(o.URL, room))
+func (r *readers) dial(ctx context.Context, req request, room string) error {
+	target, err := url.Parse(perRoom(req.URL, room))
 	if err != nil {
 		return err
 	}
-	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(o.From)}, Control: func(_, _ string, c syscall.RawConn) error {
+	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(req.From)}, Control: func(_, _ string, c syscall.RawConn) error {
 		// Without this option, bind reserves a port of the local address for all destinations, so
 		// the ports are used up sooner.
 		return control(c, func(fd uintptr) error {
@@ -208,8 +207,8 @@ func (r *readers) dial(ctx context.Context, o order, room string) error {
 		return err
 	}
 	headers := []string{"Accept: text/event-stream"}
-	if o.Token != "" {
-		headers = append(headers, "Authorization: Bearer "+o.Token)
+	if req.Token != "" {
+		headers = append(headers, "Authorization: Bearer "+req.Token)
 	}
 	deadline, _ := ctx.Deadline()
 	opened, err := nodes.Open(conn, deadline, target.Host, target.RequestURI(), headers...)
@@ -235,7 +234,7 @@ func (r *readers) dial(ctx context.Context, o order, room string) error {
 	defer r.mu.Unlock()
 	r.report.Head.record(head)
 	r.now = time.Now()
-	s.reader = opened.Pass(func(e sse.Event) { r.take(s, e) })
+	s.reader = opened.Pass(func(e sse.Event) { r.countEvent(s, e) })
 	for len(r.streams) <= s.fd {
 		r.streams = append(r.streams, nil)
 	}
@@ -248,13 +247,13 @@ func control(c syscall.RawConn, do func(fd uintptr) error) (err error) {
 	return errors.Join(c.Control(func(fd uintptr) { err = do(fd) }), err)
 }
 
-// read reads all streams while the process runs. With order.Poll it sleeps between its checks for
+// read reads all streams while the process runs. With request.Poll it sleeps between its checks for
 // events, so that the server does not use CPU time for waking it up.
 func (r *readers) read() {
 	events, buffer := make([]unix.EpollEvent, 1024), make([]byte, 256<<10)
 	for {
 		r.mu.Lock()
-		poll := r.order.Poll
+		poll := r.request.Poll
 		r.mu.Unlock()
 		wait := 10 // ms, so that it notices a change of Poll
 		if poll > 0 {
@@ -283,7 +282,7 @@ func (r *readers) readOne(s *stream, buffer []byte) {
 	if errno == syscall.EAGAIN || errno == syscall.EINTR {
 		return
 	}
-	r.report.Tally.Reads++
+	r.report.Counts.Reads++
 	r.now = time.Now()
 	if errno != 0 || n == 0 || s.reader.Feed(buffer[:n]) != nil || s.reader.Complete {
 		r.report.Closed++
@@ -299,9 +298,9 @@ func (r *readers) drop(s *stream) {
 	}
 }
 
-// take counts an event.
-func (r *readers) take(s *stream, e sse.Event) {
-	t := &r.report.Tally
+// countEvent counts an event.
+func (r *readers) countEvent(s *stream, e sse.Event) {
+	t := &r.report.Counts
 	sent, rest, isMessage := sentAt(e.Data)
 	switch {
 	case isMessage:
@@ -316,17 +315,17 @@ func (r *readers) take(s *stream, e sse.Event) {
 	case e.Data != nil:
 		t.Others++
 	}
-	if r.order.Unordered {
+	if r.request.Unordered {
 		return
 	}
-	before := s.order
-	err := s.order.Take(e)
-	t.Gaps += uint64(s.order.Gaps - before.Gaps)
-	t.Resets += uint64(s.order.Resets - before.Resets)
-	s.got += s.order.Lost - before.Lost
+	before := s.ids
+	err := s.ids.Take(e)
+	t.Gaps += uint64(s.ids.Gaps - before.Gaps)
+	t.Resets += uint64(s.ids.Resets - before.Resets)
+	s.got += s.ids.Lost - before.Lost
 	switch {
 	case errors.Is(err, nodes.ErrMissing):
-		missing := s.order.Last.Seq - before.Last.Seq
+		missing := s.ids.Last.Seq - before.Last.Seq
 		if isMessage {
 			missing--
 		}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,7 +16,7 @@ import (
 // quantities contains the unit and the description of each measured value. The names are stable.
 var quantities = map[string][2]string{
 	"fanout.cpu_per_delivery":    {"us", "server CPU time (user and system) for an event delivered to a stream, one event a flush"},
-	"fanout.events_per_read":     {"events", "events that a reader found at a time: more than 1 means that the reader, or the server, gathered them"},
+	"fanout.events_per_read":     {"events", "events that a reader found at a time: more than 1 means that the reader, or the server, batched them"},
 	"flood.cpu_per_delivery":     {"us", "server CPU time for an event delivered, with concurrent publishers as fast as they are answered and streams can follow"},
 	"flood.publishes":            {"1/s", "messages accepted a second while they were broadcast"},
 	"flood.deliveries":           {"1/s", "events delivered a second, all streams together"},
@@ -82,8 +83,8 @@ type figure struct {
 	Ratio  float64   `json:"ratio,omitempty"` // Parlor's value divided by this one; see compare
 }
 
-// tally counts what streams have received, and what was wrong with it.
-type tally struct {
+// counts counts what streams have received, and what was wrong with it.
+type counts struct {
 	Reads      uint64 `json:"reads"`      // successful reads from sockets
 	Messages   uint64 `json:"messages"`   // published messages
 	Others     uint64 `json:"others"`     // greetings and updates
@@ -94,14 +95,14 @@ type tally struct {
 	Resets     uint64 `json:"resets"`
 }
 
-func (t *tally) add(o tally) {
+func (t *counts) add(o counts) {
 	t.Reads, t.Messages, t.Others, t.Missing = t.Reads+o.Reads, t.Messages+o.Messages, t.Others+o.Others, t.Missing+o.Missing
 	t.Duplicates, t.Malformed, t.Gaps, t.Resets = t.Duplicates+o.Duplicates, t.Malformed+o.Malformed, t.Gaps+o.Gaps, t.Resets+o.Resets
 }
 
-func (t tally) deliveries() float64 { return float64(t.Messages + t.Others) }
+func (t counts) deliveries() float64 { return float64(t.Messages + t.Others) }
 
-func (t tally) wrong() bool { return t.Missing+t.Duplicates+t.Malformed > 0 }
+func (t counts) wrong() bool { return t.Missing+t.Duplicates+t.Malformed > 0 }
 
 // check says whether the streams of a measurement received everything.
 type check struct {
@@ -113,7 +114,7 @@ type check struct {
 	Failed int    `json:"failed"` // streams that could not be opened
 	Closed int    `json:"closed"` // streams that the server closed
 	Behind uint64 `json:"behind"` // accepted messages that open streams did not receive
-	Tally  tally  `json:"tally"`
+	Counts counts `json:"tally"`
 	Error  string `json:"error,omitempty"` // example of an error
 }
 
@@ -121,27 +122,25 @@ type check struct {
 func (c *check) include(reports ...report) {
 	for _, r := range reports {
 		c.Failed, c.Closed, c.Behind = c.Failed+r.Failed, c.Closed+r.Closed, r.Behind
-		c.Tally.add(r.Tally)
-		if c.Error == "" {
-			c.Error = r.Error
-		}
+		c.Counts.add(r.Counts)
+		c.Error = cmp.Or(c.Error, r.Error)
 	}
 	if c.Error == "" && c.err != nil {
 		c.Error = c.err.Error()
 	}
 }
 
-func (c check) wrong() bool { return c.Tally.wrong() || c.Behind > 0 }
+func (c check) wrong() bool { return c.Counts.wrong() || c.Behind > 0 }
 
-// remarks lists all problems. It is empty if there are none.
-func (c check) remarks() string {
+// problems lists all problems. It is empty if there are none.
+func (c check) problems() string {
 	var parts []string
 	for _, x := range []struct {
 		n    uint64
 		what string
 	}{
-		{c.Tally.Missing, "missing"}, {c.Behind, "never arrived"}, {c.Tally.Duplicates, "came again or too late"},
-		{c.Tally.Malformed, "without id"}, {c.Tally.Gaps, "gaps announced"}, {c.Tally.Resets, "resets"},
+		{c.Counts.Missing, "missing"}, {c.Behind, "never arrived"}, {c.Counts.Duplicates, "came again or too late"},
+		{c.Counts.Malformed, "without id"}, {c.Counts.Gaps, "gaps announced"}, {c.Counts.Resets, "resets"},
 		{uint64(c.Closed), "streams closed"}, {uint64(c.Failed), "streams not opened"},
 		{c.Refused, "publishes refused"}, {c.Unknown, "publishes unanswered"}, {c.Late, "publishes late"},
 	} {
@@ -175,6 +174,10 @@ func (r *result) add(s series, value float64) {
 	}
 	f.Rounds = append(f.Rounds, value)
 	f.Value = median(f.Rounds)
+}
+
+func (r *result) note(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
 }
 
 // find returns the figure of a series, or nil.
@@ -287,12 +290,12 @@ func (r *result) tables() string {
 	fmt.Fprintf(&b, "\n%s\n\n", strings.Join(explained, "\n"))
 	var messages uint64
 	for _, c := range r.Checks {
-		messages += c.Tally.Messages
-		if remarks := c.remarks(); remarks != "" {
-			fmt.Fprintf(&b, "%s, %s, %d streams, round %d: %s %s\n", c.Scenario, c.System, c.Streams, c.Round, remarks, c.Error)
+		messages += c.Counts.Messages
+		if problems := c.problems(); problems != "" {
+			fmt.Fprintf(&b, "%s, %s, %d streams, round %d: %s %s\n", c.Scenario, c.System, c.Streams, c.Round, problems, c.Error)
 		}
 	}
-	fmt.Fprintf(&b, "%d messages were checked. Every stream got each once and in order, but for what stands above.\n", messages)
+	fmt.Fprintf(&b, "%d messages were checked. Every stream got each once and in order, except as listed above.\n", messages)
 	for _, note := range r.Notes {
 		fmt.Fprintln(&b, "Note:", note)
 	}

@@ -2,136 +2,149 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// startTime is the timeout for starting a server.
-const startTime = 2 * time.Minute
+// startTimeout is the timeout for starting a server.
+const startTimeout = 2 * time.Minute
 
-// Paths of Parlor for streams and messages.
+// clusterNodes is the number of nodes in a cluster.
+const clusterNodes = 3
+
+// Paths of Parlor for streams, messages and durable streams.
 const (
 	streamsPath = "/connect?replay=0&room={room}"
 	publishPath = "/broadcast?room={room}"
+	durablePath = "/v1/stream/{room}"
 )
 
-// primary returns the main server of the measurement: Parlor, or the target.
-func (p Program) primary(o options) Peer {
-	if o.target != "" {
-		return Peer{Name: "target", Start: func(context.Context, string) (*Server, error) {
-			s := &Server{Streams: o.target + streamsPath, Publish: []string{o.target + publishPath}, Admin: o.targetAdmin, Token: o.token, Stop: func() {}}
-			if o.targetPID > 0 {
-				s.Pids = func() ([]int, error) { return []int{o.targetPID}, nil }
-			}
-			return s, nil
-		}}
+// useTarget returns the server of --target.
+func (r *run) useTarget(context.Context, string) (*Server, error) {
+	s := &Server{Streams: r.target + streamsPath, Publish: []string{r.target + publishPath}, Admin: r.targetAdmin, Token: r.token, Stop: func() {}}
+	if r.targetPID > 0 {
+		s.Pids = func() ([]int, error) { return []int{r.targetPID}, nil }
 	}
-	return Peer{Name: "parlor", Start: func(ctx context.Context, dir string) (*Server, error) {
-		n := nodes.Node{Program: p.Parlor, Data: filepath.Join(dir, "data")}
-		// All streams come from a few addresses, and the server should not wait for them when it
-		// stops.
-		n.Flags = append([]string{"serve", "--streams-per-ip", "1000000", "--drain", "0s", "--log-level", "warn"}, o.serverArgs...)
-		ctx, cancel := context.WithTimeout(ctx, startTime)
-		defer cancel()
-		if err := n.Start(ctx); err != nil {
+	return s, nil
+}
+
+// newNode returns a node of Parlor that is not started yet.
+func (r *run) newNode(data string, flags ...string) *nodes.Node {
+	return &nodes.Node{
+		Client: nodes.Client{HTTP: http.DefaultClient}, Program: r.program.Parlor, Data: data,
+		Flags: slices.Concat([]string{"serve", "--log-level", "warn"}, flags, r.serverArgs),
+	}
+}
+
+// serverOf returns running nodes as one Server.
+func serverOf(stop func(), all ...*nodes.Node) *Server {
+	s := &Server{Streams: all[0].URL + streamsPath, Admin: "http://" + all[0].Admin, Stop: stop}
+	var processes []*nodes.Process
+	for _, n := range all {
+		s.Publish, s.Nodes = append(s.Publish, n.URL+publishPath), append(s.Nodes, "http://"+n.Admin)
+		processes = append(processes, n.Process())
+	}
+	s.Pids = pidsOf(processes...)
+	return s
+}
+
+// startParlor starts a single node.
+func (r *run) startParlor(ctx context.Context, dir string) (*Server, error) {
+	// All streams come from a few addresses, and the server should not wait for them when it stops.
+	n := r.newNode(filepath.Join(dir, "data"), "--streams-per-ip", "1000000", "--drain", "0s")
+	if err := n.Start(ctx); err != nil {
+		return nil, err
+	}
+	return serverOf(func() { stop(n.Process()) }, n), nil
+}
+
+// startCluster starts a cluster. It accepts a message when it is on the disks of a majority.
+func (r *run) startCluster(ctx context.Context, dir string) (*Server, error) {
+	all := make([]*nodes.Node, clusterNodes)
+	for i := range all {
+		// A node also uses the next two ports. They are free, because each node has its own IP address.
+		address, err := freeAddress(fmt.Sprintf("127.0.1.%d", i+1))
+		if err != nil {
 			return nil, err
 		}
-		return &Server{
-			Streams: n.URL + streamsPath, Publish: []string{n.URL + publishPath}, Admin: "http://" + n.Admin, Nodes: []string{"http://" + n.Admin},
-			Pids: func() ([]int, error) { return []int{n.Process().Cmd.Process.Pid}, nil },
-			Stop: func() { stop(n.Process()) },
-		}, nil
+		name := fmt.Sprintf("n%d", i+1)
+		all[i] = r.newNode(filepath.Join(dir, name))
+		all[i].Name, all[i].Cluster = name, address
+	}
+	nodes.Join(all...)
+	if err := nodes.StartAll(ctx, all...); err != nil {
+		nodes.KillAll(all...)
+		return nil, err
+	}
+	return serverOf(func() { nodes.KillAll(all...) }, all...), nil
+}
+
+// withDurableStreams returns a Parlor server whose durable streams are measured instead of its rooms.
+func withDurableStreams(parlor Peer) Peer {
+	return Peer{Name: parlor.Name, Start: func(ctx context.Context, dir string) (*Server, error) {
+		s, err := parlor.Start(ctx, dir)
+		if err == nil {
+			s.useDurableStreams(strings.TrimSuffix(s.Streams, streamsPath))
+		}
+		return s, err
 	}}
 }
 
-// stop asks a process to end, and kills it if it does not.
-func stop(p *nodes.Process) {
+func (s *Server) useDurableStreams(url string) {
+	s.Streams, s.Publish = url+durablePath+"?offset=now&live=sse", []string{url + durablePath}
+	s.Unordered, s.Durable = true, true
+}
+
+// createRoom creates a durable stream. Other rooms need not be created.
+func (s *Server) createRoom(ctx context.Context, room string) (err error) {
+	if s.Durable {
+		_, err = fetch(ctx, answerTimeout, http.MethodPut, perRoom(s.Publish[0], room), s.Token)
+	}
+	return err
+}
+
+// fetch sends a request without a body, and reads the answer. A status other than 2xx is an error.
+func fetch(ctx context.Context, timeout time.Duration, method, url, token string) (nodes.Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	header := make(http.Header)
+	if strings.Contains(url, perRoom(durablePath, "")) {
+		header = http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {"identity"}}
+	}
+	client := nodes.Client{Token: token, HTTP: http.DefaultClient}
+	a, err := client.Send(ctx, method, url, header, nil)
+	if err == nil && a.Status/100 != 2 {
+		err = fmt.Errorf("%s %s: %.200v", method, url, a)
+	}
+	return a, err
+}
+
+// pidsOf returns a function for Server.Pids.
+func pidsOf(all ...*nodes.Process) func() ([]int, error) {
+	return func() (pids []int, _ error) {
+		for _, p := range all {
+			pids = append(pids, p.Cmd.Process.Pid)
+		}
+		return pids, nil
+	}
+}
+
+// stop asks processes to end, and kills those that do not.
+func stop(all ...*nodes.Process) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	_ = p.End(ctx, os.Interrupt) // all results are known, so an error does not matter
-	p.Kill()
-}
-
-// nginxConfig lets Nchan use all resources, and turns off what it does not need: access logs and
-// chunks. Nchan keeps as many messages per room as Parlor.
-const nginxConfig = `load_module MODULE;
-daemon off; pid DIR/pid; error_log stderr error; USER
-worker_processes CPUS; worker_rlimit_nofile FILES;
-events { worker_connections FILES; }
-http {
-	access_log off; keepalive_requests 1000000000; nchan_shared_memory_size 512M;
-	client_body_temp_path DIR/b; proxy_temp_path DIR/p; fastcgi_temp_path DIR/f; uwsgi_temp_path DIR/u; scgi_temp_path DIR/s;
-	server {
-		listen ADDRESS backlog=4096;
-		chunked_transfer_encoding off;
-		location = /publish {
-			nchan_publisher; nchan_channel_id $arg_room; nchan_message_buffer_length 10; nchan_message_timeout 1h;
-		}
-		location = /subscribe {
-			nchan_subscriber eventsource; nchan_channel_id $arg_room; nchan_subscriber_first_message newest;
-		}
+	for _, p := range all {
+		_ = p.End(ctx, os.Interrupt) // all results are known, so an error does not matter
+		p.Kill()
 	}
-}
-`
-
-// findNchan returns nginx with the Nchan module, at the paths of Debian's packages.
-func findNchan() (Peer, error) {
-	nginx, err := exec.LookPath("/usr/sbin/nginx")
-	modules, _ := filepath.Glob("/usr/*/nginx/modules/ngx_nchan_module.so")
-	if err != nil || len(modules) == 0 {
-		return Peer{}, errors.New("nginx with Nchan is left out: it needs Debian's packages nginx and libnginx-mod-nchan")
-	}
-	return Peer{Name: "nchan", Start: func(ctx context.Context, dir string) (*Server, error) {
-		address, err := freeAddress("127.0.0.1")
-		if err != nil {
-			return nil, err
-		}
-		user := ""
-		if os.Geteuid() == 0 {
-			user = "user root;"
-		}
-		config := strings.NewReplacer("MODULE", modules[0], "DIR", dir, "USER", user, "CPUS", strconv.Itoa(runtime.NumCPU()),
-			"FILES", strconv.Itoa(min(maxFiles(), 1<<20)), "ADDRESS", address).Replace(nginxConfig)
-		file := filepath.Join(dir, "nginx.conf")
-		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-			return nil, err
-		}
-		p, err := nodes.Start(nodes.Command(context.Background(), nginx, "-e", "stderr", "-p", dir, "-c", file))
-		if err != nil {
-			return nil, err
-		}
-		s := &Server{
-			Streams: "http://" + address + "/subscribe?room={room}", Publish: []string{"http://" + address + "/publish?room={room}"},
-			Unordered: true, // its ids are times
-			Pids:      func() ([]int, error) { return children(p.Cmd.Process.Pid) },
-			Stop:      func() { stop(p) },
-		}
-		ctx, cancel := context.WithTimeout(ctx, startTime)
-		defer cancel()
-		err = p.Eventually(ctx, "listens", func() error {
-			conn, err := net.Dial("tcp", address)
-			if err == nil {
-				return conn.Close()
-			}
-			return err
-		})
-		if err != nil {
-			p.Kill()
-			return nil, err
-		}
-		return s, nil
-	}}, nil
 }
 
 // freeAddress returns an address with a free port, for programs that can't choose a free port
@@ -142,34 +155,4 @@ func freeAddress(host string) (string, error) {
 		return "", err
 	}
 	return free.Addr().String(), free.Close()
-}
-
-// counters returns the server's own counters. Counters with the same name and different labels are
-// added up. The result is empty if the server has no admin address.
-func (s *Server) counters(ctx context.Context) (map[string]float64, error) {
-	all := make(map[string]float64)
-	if s.Admin == "" {
-		return all, nil
-	}
-	text, err := s.admin(ctx, "/metrics")
-	for line := range strings.Lines(text) {
-		if at := strings.LastIndexByte(line, ' '); at > 0 && line[0] != '#' {
-			name, _, _ := strings.Cut(line[:at], "{")
-			value, _ := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
-			all[name] += value
-		}
-	}
-	return all, err
-}
-
-// admin requests a page from the admin address.
-func (s *Server) admin(ctx context.Context, path string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	client := nodes.Client{URL: s.Admin, HTTP: http.DefaultClient}
-	a, err := client.Ask(ctx, http.MethodGet, path, "", "")
-	if err == nil && a.Status != http.StatusOK {
-		err = fmt.Errorf("GET %s: %v", path, a)
-	}
-	return string(a.Body), err
 }
