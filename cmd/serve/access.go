@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"errors"
 	"log/slog"
 	"slices"
 
@@ -9,26 +8,6 @@ import (
 	"github.com/parlor-sse/parlor/httpfront/auth"
 	"github.com/parlor-sse/parlor/httpfront/ticket"
 )
-
-// loadKeys reads the keys for tokens, and sets the default of --anonymous.
-func (a *access) loadKeys(refused map[string]bool) error {
-	if !a.keyed() {
-		return a.checkUnused(refused)
-	}
-	keys, skipped, err := a.readKeys()
-	if err != nil {
-		return err
-	}
-	a.skippedKeys = skipped
-	a.tokens, err = auth.New(auth.Config{Keys: keys, Issuer: a.jwtIssuer, Audience: a.jwtAudience})
-	if err != nil {
-		return refuse("jwt-key-file", "%v", err)
-	}
-	if a.anonymous == "" {
-		a.anonymous = anonymousNone
-	}
-	return nil
-}
 
 // keyed reports whether there are keys for tokens. Without keys, clients need no tokens.
 func (a *access) keyed() bool { return len(a.jwtKeyFiles)+len(a.jwksFiles) > 0 }
@@ -73,30 +52,6 @@ func (a *access) logSkipped(log *slog.Logger) {
 	for _, why := range a.skippedKeys {
 		log.Warn("a key for tokens is not used", "why", why)
 	}
-}
-
-// checkUnused refuses settings that have no effect without tokens. Whoever sets them expects that
-// clients need tokens.
-func (a *access) checkUnused(refused map[string]bool) error {
-	if refused["jwt-key-file"] || refused["jwks-file"] {
-		return nil
-	}
-	var bad []error
-	for _, s := range []struct {
-		key string
-		set bool
-	}{
-		{"jwt-issuer", a.jwtIssuer != ""},
-		{"jwt-audience", a.jwtAudience != ""},
-		{"anonymous", a.anonymous != "" && a.anonymous != anonymousAll},
-		{"one-stream-per-user", a.onePerUser},
-	} {
-		if s.set {
-			bad = append(bad, refuse(s.key, "has an effect only with tokens, so set --jwt-key-file too"))
-		}
-	}
-	a.anonymous = anonymousAll
-	return errors.Join(bad...)
 }
 
 // apply sets the configuration of the HTTP server.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -74,28 +75,17 @@ func readCertificate(certFile, keyFile string) (*tls.Certificate, error) {
 	}
 	cert := &tls.Certificate{PrivateKey: key}
 	public := key.Public().(interface{ Equal(crypto.PublicKey) bool })
-	for i, c := range chain {
-		if public.Equal(c.PublicKey) {
-			cert.Leaf = c
-			chain = append(chain[:i:i], chain[i+1:]...)
-			break
-		}
-	}
-	if cert.Leaf == nil {
+	at := slices.IndexFunc(chain, func(c *x509.Certificate) bool { return public.Equal(c.PublicKey) })
+	if at < 0 {
 		return nil, fmt.Errorf("the key in %s does not match a certificate in %s, which is for %s", keyFile, certFile, subject(chain[0]))
 	}
+	cert.Leaf = chain[at]
 	// Clients expect each certificate before that of the authority which signed it.
-	for next := cert.Leaf; next != nil; {
-		cert.Certificate = append(cert.Certificate, next.Raw)
-		last := next
-		next = nil
-		for i, c := range chain {
-			if bytes.Equal(last.RawIssuer, c.RawSubject) {
-				next = c
-				chain = append(chain[:i:i], chain[i+1:]...)
-				break
-			}
-		}
+	for at >= 0 {
+		last := chain[at]
+		cert.Certificate = append(cert.Certificate, last.Raw)
+		chain = slices.Delete(chain, at, at+1)
+		at = slices.IndexFunc(chain, func(c *x509.Certificate) bool { return bytes.Equal(last.RawIssuer, c.RawSubject) })
 	}
 	return cert, nil
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestServeRefusesPlaces uses settings that are not allowed for a single node, or for a node of a
+// TestServeRefusesClusterSettings uses settings that are not allowed for a single node, or for a node of a
 // cluster.
-func TestServeRefusesPlaces(t *testing.T) {
+func TestServeRefusesClusterSettings(t *testing.T) {
 	dir, foreign := certDir(t, "n1", "n2"), certDir(t, "n1")
 	file := func(name string) string { return filepath.Join(dir, name) }
 	in := func(args ...string) []string { return append([]string{"--cluster", "127.0.0.1:7946"}, args...) }
@@ -85,8 +85,8 @@ func TestServeRefusesPlaces(t *testing.T) {
 	})
 }
 
-// TestServeTakesPlaces checks valid settings, and the values that depend on them.
-func TestServeTakesPlaces(t *testing.T) {
+// TestServeAcceptsClusterSettings checks valid settings, and the values that depend on them.
+func TestServeAcceptsClusterSettings(t *testing.T) {
 	dir := certDir(t, "n1")
 	secured := []string{
 		"--node", "n1", "--cluster-cert", dir + "/n1.pem", "--cluster-key", dir + "/n1-key.pem",

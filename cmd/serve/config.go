@@ -2,22 +2,22 @@ package serve
 
 import (
 	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
+	"net/netip"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/cluster/certs"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
+	"github.com/parlor-sse/parlor/httpfront/auth"
 )
 
 // config is the checked configuration of a server: all values are valid, and they do not contradict
@@ -72,42 +72,86 @@ type config struct {
 	logFormat string // text or json
 	logLevel  slog.Level
 
-	adminMoves bool // use another port if that of admin is taken, since it is only the default
+	adminIsDefault bool // use another port if that of admin is taken, since it is only the default
 
 	readyFD int // descriptor to which the addresses are written when the server is ready; -1 for none
+}
+
+// access has the settings for tokens, users and limits.
+type access struct {
+	jwtKeyFiles []string // files with keys for tokens
+	jwksFiles   []string // files with JWK sets; without any file there are no tokens
+	jwtIssuer   string   // of tokens; empty for any
+	jwtAudience string   // of tokens; empty for any
+	anonymous   string   // what clients may do without a token; empty for the default
+	onePerUser  bool     // a user's newest stream ends the others
+
+	trustedProxies []netip.Prefix // proxies whose X-Forwarded-For is used
+
+	streamsPerToken int // 1 or more
+	streamsPerRoom  int // 0 for no limit
+	publishRate     int // publishes a second with one token or from one address; 0 for no limit
+	roomPublishRate int // publishes a second to one room; 0 for no limit
+
+	tokens      *auth.Verifier // nil without keys
+	skippedKeys []error        // why keys in the files are not used
+}
+
+// sinkConfig has the settings for Kafka and webhooks.
+type sinkConfig struct {
+	brokers      []string // HOST:PORT; empty without Kafka
+	topic        string   // topic for messages; may be empty
+	defaultTopic string   // default of topic, if there are brokers
+	consume      string   // topic whose records are published; may be empty
+	group        string   // consumer group
+	kafkaTLS     bool
+	kafkaCA      string // file; empty for the system's authorities
+	kafkaCert    string // file; may be empty
+	kafkaKey     string // file
+	sasl         string // SASL mechanism; may be empty
+	kafkaUser    string
+	passwordFile string
+
+	bytes int // maximum number of bytes that wait for a sink
+
+	webhook        string // URL; may be empty
+	webhookKeyFile string
+	webhookJoins   bool
+
+	kafka    kafka.Config // made from the settings above
+	hookKeys [][]byte
 }
 
 // loadConfig reads the configuration: command line, environment, configuration file and defaults,
 // where the earlier one wins. It also sets the program's own flags. The error is flag.ErrHelp after
 // --help, which it prints to stdout. Otherwise the error joins a cli.UsageError for each mistake.
 func loadConfig(p Program, args []string, stdout io.Writer) (config, error) {
-	table := settings(p)
-	flags, err := flagLayer(p, table, args, stdout)
+	host, _ := os.Hostname() // nodeName has a default
+	cfg := config{node: nodeName(host), sinks: sinkConfig{defaultTopic: p.KafkaTopic}}
+	table := settings(p, &cfg)
+	inputs, err := flagLayer(p, table, args, stdout)
 	if err != nil {
-		return config{}, err
-	}
-	env, envErr := environLayer(table, p.environ())
-	layers := []layer{flags, env}
-
-	var fileErr error
-	if g, ok := lookup(layers, configKey); ok {
-		var path config
-		if fileErr = g.set(setting{key: configKey, set: file(func(c *config) *string { return &c.data })}, &path); fileErr == nil {
-			var lines layer
-			lines, fileErr = fileLayer(table, path.data)
-			layers = append(layers, lines)
-		}
-	}
-	cfg := config{node: defaultNode()}
-	cfg.sinks.defaultTopic = p.KafkaTopic
-	refused, applyErr := apply(table, layers, &cfg)
-	_, chosen := lookup(layers, "admin")
-	cfg.adminMoves = !chosen
-	if err := errors.Join(envErr, fileErr, applyErr, cfg.check(refused)); err != nil {
 		return cfg, err
 	}
-	if _, only := flags[checkKey]; only {
-		printSettings(stdout, table, layers, cfg)
+	c := checker{config: &cfg, invalid: make(map[string]bool)}
+	inputs.fill(c.environLayer(table, p.environ()))
+	var path string
+	if in, ok := inputs[configKey]; ok && one(&path, filePath).set(in, in.values[0]) == nil {
+		inputs.fill(c.fileLayer(table, path))
+	}
+	_, chosen := inputs["admin"]
+	cfg.adminIsDefault = !chosen
+	for _, s := range table {
+		if _, ok := inputs[s.key]; !ok && s.def != "" {
+			inputs[s.key] = input{values: []string{s.def}, origin: "default", fromShell: true}
+		}
+		c.apply(s, inputs[s.key])
+	}
+	if err := c.check(); err != nil {
+		return cfg, err
+	}
+	if _, only := inputs[checkKey]; only {
+		printSettings(stdout, table, inputs, cfg)
 		return cfg, errChecked
 	}
 	return cfg, nil
@@ -126,147 +170,18 @@ type layer map[string]input
 
 // input is the text of one setting from one source.
 type input struct {
-	values []string // in order; only lists may have several
-	origin string   // where it was set, for error messages
-	typed  bool     // from a command line, where the shell has removed comments
+	values    []string // in order; only lists may have several
+	origin    string   // where it was set, for error messages
+	fromShell bool     // from a command line, where the shell has removed comments
 }
 
-// lookup returns the input from the first layer that has the key.
-func lookup(layers []layer, key string) (input, bool) {
-	for _, l := range layers {
-		if g, ok := l[key]; ok {
-			return g, true
+// fill adds the settings of another layer that l does not have.
+func (l layer) fill(other layer) {
+	for key, in := range other {
+		if _, ok := l[key]; !ok {
+			l[key] = in
 		}
 	}
-	return input{}, false
-}
-
-// set sets the setting to the input.
-func (g input) set(s setting, cfg *config) error {
-	var bad []error
-	for _, value := range g.values {
-		err := s.take(cfg, g, value)
-		if err == nil && s.key == "data" {
-			err = checkLiteral(value, cfg.data)
-		}
-		if err != nil {
-			bad = append(bad, refuse(s.key, "%v (set by %s)", err, g.origin))
-		}
-	}
-	return errors.Join(bad...)
-}
-
-// apply sets every setting from the first layer that has it, or to its default. It returns the keys
-// of the settings with invalid values.
-func apply(table []setting, layers []layer, cfg *config) (refused map[string]bool, err error) {
-	var bad []error
-	refused = make(map[string]bool)
-	for _, s := range table {
-		g, ok := lookup(append(layers, defaults(s)), s.key)
-		if !ok {
-			continue
-		}
-		if err := g.set(s, cfg); err != nil {
-			refused[s.key] = true
-			bad = append(bad, err)
-		}
-	}
-	return refused, errors.Join(bad...)
-}
-
-// defaults returns a layer with the setting's default, if it has one.
-func defaults(s setting) layer {
-	if s.def == "" {
-		return nil
-	}
-	return layer{s.key: {values: []string{s.def}, origin: "default", typed: true}}
-}
-
-// defaultNode returns the default name of the node, made from the host name.
-func defaultNode() string {
-	host, err := os.Hostname()
-	if err != nil {
-		return "parlor"
-	}
-	return nodeName(host)
-}
-
-// nodeName replaces all characters that node names cannot have.
-func nodeName(text string) string {
-	name := []byte(text[:min(len(text), maxNodeName)])
-	for i, c := range name {
-		if !nodeByte(c) {
-			name[i] = '-'
-		}
-	}
-	if len(name) == 0 {
-		return "parlor"
-	}
-	return string(name)
-}
-
-// check refuses combinations of settings that are impossible or dangerous, and loads certificates
-// and keys. Settings with invalid values are in refused; they are empty and not reported again.
-func (c *config) check(refused map[string]bool) error {
-	keys := c.access.loadKeys(refused)
-	return errors.Join(
-		keys,
-		c.sinks.check(refused, c.insecure),
-		c.checkExposure("listen", c.listen),
-		c.checkExposure("admin", c.admin),
-		c.checkDistinct(),
-		c.checkOrigins(),
-		c.loadCertificate(),
-		c.checkCluster(refused),
-	)
-}
-
-// checkExposure refuses an address that other machines can reach, unless clients need tokens.
-func (c *config) checkExposure(key, addr string) error {
-	if addr == "" || c.insecure || !beyondLoopback(addr) {
-		return nil
-	}
-	switch {
-	case key == "admin" && c.adminOpen:
-		return nil
-	case key == "admin":
-		return refuse(key, "other machines can reach %s, and it needs no authentication; set --insecure-admin if you want this", addr)
-	case c.access.keyed():
-		return nil
-	}
-	return refuse(key, "other machines can reach %s, and every client there could publish and subscribe; set --jwt-key-file, or --insecure if you want this", addr)
-}
-
-func (c *config) checkDistinct() error {
-	host, port, _ := net.SplitHostPort(c.admin)
-	publicHost, publicPort, _ := net.SplitHostPort(c.listen)
-	if port == "" || port == "0" || port != publicPort || !sameHost(host, publicHost) || c.adminMoves {
-		return nil
-	}
-	return refuse("admin", "%s and the public address %s use the same port: choose another port for --admin or --listen", c.admin, c.listen)
-}
-
-func (c *config) checkOrigins() error {
-	if len(c.corsOrigins) > 1 && slices.Contains(c.corsOrigins, "*") {
-		return refuse("cors-origin", "* allows every origin, so it must be the only one")
-	}
-	return nil
-}
-
-func (c *config) loadCertificate() error {
-	switch {
-	case c.tlsCert == "" && c.tlsKey == "":
-		return nil
-	case c.tlsKey == "":
-		return refuse("tls-key", "must be set together with --tls-cert")
-	case c.tlsCert == "":
-		return refuse("tls-cert", "must be set together with --tls-key")
-	}
-	var err error
-	if c.certificate, err = openCertificate(c.tlsCert, c.tlsKey); err != nil {
-		return refuse("tls-cert", "can't serve HTTPS: %v", err)
-	}
-	return nil
 }
 
 // checkKey is a flag that prints the settings and ends the program. It is not a setting.
@@ -277,7 +192,7 @@ const (
 
 // printSettings prints all settings that have a value, in the form of a configuration file.
 // Comments say where they were set.
-func printSettings(w io.Writer, table []setting, layers []layer, cfg config) {
+func printSettings(w io.Writer, table []setting, inputs layer, cfg config) {
 	computed := map[string]string{
 		"listen": cfg.listen, "admin": cmp.Or(cfg.admin, "off"), "data": cfg.data, "node": cfg.node,
 		"cluster": cfg.cluster, "durability": cfg.durability, "expect": strconv.Itoa(cfg.expect),
@@ -286,26 +201,23 @@ func printSettings(w io.Writer, table []setting, layers []layer, cfg config) {
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, s := range table {
-		g, set := lookup(append(layers, defaults(s)), s.key)
-		if !set {
-			g.origin = "default"
-		}
+		in := inputs[s.key]
 		text, ok := computed[s.key]
-		if !ok && set {
-			text = s.text(g)
+		if !ok {
+			text = s.text(in)
 		}
 		if text != "" && s.key != configKey { // a file can't contain this one
-			fmt.Fprintf(tw, "%s = %s\t# %s\n", s.key, quoted(text), g.origin)
+			fmt.Fprintf(tw, "%s = %s\t# %s\n", s.key, quoted(text), cmp.Or(in.origin, "default"))
 		}
 	}
 	tw.Flush()
 }
 
 // text returns the input of a setting without quotes and comments.
-func (s setting) text(g input) string {
+func (s setting) text(in input) string {
 	var all []string
-	for _, value := range g.values {
-		if !g.typed {
+	for _, value := range in.values {
+		if !in.fromShell {
 			value = withoutComment(value, s.list)
 		}
 		if s.list {

@@ -46,7 +46,7 @@ func TestConfigDefaults(t *testing.T) {
 	}
 	got.node = ""
 	want := config{
-		listen: "localhost:8080", admin: "localhost:8081", adminMoves: true, data: "./parlor-data",
+		listen: "localhost:8080", admin: "localhost:8081", adminIsDefault: true, data: "./parlor-data",
 		durability: "fsync", history: 10, update: 3 * time.Second, heartbeat: 15 * time.Second,
 		queueMessages: 256, queueBytes: 256 << 10, slow: "close", idle: time.Minute, drain: 15 * time.Second,
 		corsOrigins: []string{"*"}, access: access{anonymous: anonymousAll, streamsPerToken: 100},
@@ -153,7 +153,7 @@ func TestConfigEverySetting(t *testing.T) {
 	}
 	var args, environ []string
 	var file strings.Builder
-	for _, s := range settings(Program{}) {
+	for _, s := range settings(Program{}, new(config)) {
 		if s.key == configKey {
 			continue
 		}

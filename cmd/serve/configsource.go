@@ -21,8 +21,8 @@ func flagLayer(p Program, table []setting, args []string, stdout io.Writer) (lay
 	fs := cli.NewFlagSet(p.name(), "[FLAGS]", p.about())
 	for _, s := range table {
 		add := func(value string) error {
-			g := l[s.key]
-			l[s.key] = input{values: appendValue(s, g.values, value), origin: "--" + s.key, typed: true}
+			in := l[s.key]
+			l[s.key] = input{values: appendValue(s, in.values, value), origin: "--" + s.key, fromShell: true}
 			return nil
 		}
 		if s.value == "" {
@@ -62,7 +62,7 @@ func unexpected(arg string) error {
 	} else if err == nil {
 		return cli.Usagef("write the flag before the directory: --data %s", arg)
 	}
-	if boolean(func(c *config) *bool { return &c.insecure })(new(config), arg) == nil {
+	if _, err := boolean(arg); err == nil {
 		return cli.Usagef("%q is not the value of a flag: write only the flag, as in --insecure, or --insecure=%s", arg, arg)
 	}
 	return cli.Usagef("%q is not the value of a flag: write --name value, and put a value with spaces in quotes", arg)
@@ -78,7 +78,7 @@ func appendValue(s setting, values []string, value string) []string {
 
 // environLayer reads the environment variables that begin with PARLOR_. An empty variable is
 // ignored, because many tools can't leave out a variable.
-func environLayer(table []setting, environ []string) (layer, error) {
+func (c *checker) environLayer(table []setting, environ []string) layer {
 	l := make(layer)
 	keys := make(map[string]string, len(table))
 	names := make([]string, 0, len(table))
@@ -86,7 +86,6 @@ func environLayer(table []setting, environ []string) (layer, error) {
 		keys[s.env()] = s.key
 		names = append(names, s.env())
 	}
-	var bad []error
 	for _, kv := range environ {
 		name, value, _ := strings.Cut(kv, "=")
 		name = strings.ReplaceAll(strings.ToUpper(name), "-", "_") // Docker allows all names
@@ -97,12 +96,12 @@ func environLayer(table []setting, environ []string) (layer, error) {
 		empty, err := unquote(value)
 		switch {
 		case !known:
-			bad = append(bad, refuse(name, "there is no such setting%s", suggest(name, names)))
+			c.refuse(name, "there is no such setting%s", suggest(name, names))
 		case err != nil || empty != "":
 			l[key] = input{values: []string{value}, origin: name}
 		}
 	}
-	return l, errors.Join(bad...)
+	return l
 }
 
 // Environment variables for the commands that connect to a server: its URL, and the file with the
@@ -126,24 +125,24 @@ func isOtherVariable(name, value string) bool {
 // maxConfigFile is the maximum size of a configuration file, in bytes.
 const maxConfigFile = 1 << 20
 
-// fileLayer reads a configuration file.
-func fileLayer(table []setting, path string) (layer, error) {
+// readConfigFile returns the text of a configuration file.
+func readConfigFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, refuse(configKey, "%v", err)
+		return "", err
 	}
 	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, maxConfigFile+1))
 	if err != nil {
-		return nil, refuse(configKey, "%v", err)
+		return "", err
 	}
 	if len(content) > maxConfigFile {
-		return nil, refuse(configKey, "%s is larger than %d bytes", path, maxConfigFile)
+		return "", fmt.Errorf("%s is larger than %d bytes", path, maxConfigFile)
 	}
 	if content, err = textfile.Decode(content); err != nil {
-		return nil, refuse(configKey, "%s: %v", path, err)
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	return parseFile(table, path, string(content))
+	return string(content), nil
 }
 
 // assignment matches a line with a setting: key = value, or the forms of other files, shells and
@@ -154,30 +153,26 @@ var assignment = regexp.MustCompile(`^(?:(?:export|set|setenv|ENV)\s+|\$env:)?["
 // section matches a line without a meaning here, such as the heading of a section.
 var section = regexp.MustCompile(`^(---|[{}]|\[(parlor|serve|server)\])$`)
 
-// badLines has hints for lines in the form of other formats.
-var badLines = []struct {
-	form *regexp.Regexp
-	hint string
-}{
-	{regexp.MustCompile(`^- `), "write all values of a list after its key, with commas between them"},
-	{regexp.MustCompile(`^\{.*\}$`), "write each setting on its own line"},
-	{regexp.MustCompile(`^\[.*\]$`), "there are no sections; parlor serve --help lists the keys"},
-}
-
-// notSetting returns the error for a line that is not a setting.
-func notSetting(where, line string) error {
-	for _, bad := range badLines {
-		if bad.form.MatchString(line) {
-			return refuse(configKey, "%s: %q is not of the form key = value: %s", where, line, bad.hint)
-		}
+// lineHint returns a hint to follow the error about a line that is not a setting, or "".
+func lineHint(line string) string {
+	switch {
+	case strings.HasPrefix(line, "- "):
+		return ": write all values of a list after its key, with commas between them"
+	case strings.HasPrefix(line, "{") && strings.HasSuffix(line, "}"):
+		return ": write each setting on its own line"
+	case strings.HasPrefix(line, "[") && strings.HasSuffix(line, "]"):
+		return ": there are no sections; parlor serve --help lists the keys"
 	}
-	return refuse(configKey, "%s: %q is not of the form key = value", where, line)
+	return ""
 }
 
 // lineEnds converts the line ends of all systems to \n.
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-func parseFile(table []setting, path, content string) (layer, error) {
+// fileLayer reads a configuration file.
+func (c *checker) fileLayer(table []setting, path string) layer {
+	content, err := readConfigFile(path)
+	c.refuseErr(configKey, err)
 	l := make(layer)
 	known := make(map[string]setting, len(table))
 	names := make([]string, 0, len(table))
@@ -185,7 +180,6 @@ func parseFile(table []setting, path, content string) (layer, error) {
 		known[s.key] = s
 		names = append(names, s.key)
 	}
-	var bad []error
 	number := 0
 	for line := range strings.Lines(lineEnds.Replace(content)) {
 		number++
@@ -196,18 +190,18 @@ func parseFile(table []setting, path, content string) (layer, error) {
 		}
 		parts := assignment.FindStringSubmatch(line)
 		if parts == nil {
-			bad = append(bad, notSetting(where, line))
+			c.refuse(configKey, "%s: %q is not of the form key = value%s", where, line, lineHint(line))
 			continue
 		}
 		key, value := keyOf(parts[1]), parts[2]+parts[3]
 		s, isSetting := known[key]
 		switch _, twice := l[key]; {
 		case !isSetting:
-			bad = append(bad, refuse(parts[1], "there is no such setting%s (set by %s)", suggest(key, names), where))
+			c.refuse(parts[1], "there is no such setting%s (set by %s)", suggest(key, names), where)
 		case key == configKey:
-			bad = append(bad, refuse(key, "a configuration file can't contain this setting (set by %s)", where))
+			c.refuse(key, "a configuration file can't contain this setting (set by %s)", where)
 		case twice && !s.list:
-			bad = append(bad, refuse(key, "is set twice, by %s and %s", l[key].origin, where))
+			c.refuse(key, "is set twice, by %s and %s", l[key].origin, where)
 		default:
 			if s.value == "" && line == parts[1] {
 				value = "true" // a flag without a value, as on a command line
@@ -215,7 +209,7 @@ func parseFile(table []setting, path, content string) (layer, error) {
 			l[key] = input{values: appendValue(s, l[key].values, value), origin: where}
 		}
 	}
-	return l, errors.Join(bad...)
+	return l
 }
 
 // keyOf returns the key of a setting from the name of its flag or environment variable, in any

@@ -56,10 +56,8 @@ func (n *Node) watchHealth(ctx context.Context) {
 				n.log.Warn("can't notify systemd that the service has started", "err", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !next(ctx.Done(), tick.Next(healthInterval)) {
 			return
-		case <-tick.Next(healthInterval):
 		}
 	}
 }
@@ -146,12 +144,7 @@ func (n *Node) suspend(ctx context.Context, why string) {
 
 // watchDisk checks the disk while watchHealth does not run: when the node starts and when it stops.
 func (n *Node) watchDisk(done <-chan struct{}) {
-	for {
-		select {
-		case <-done:
-			return
-		case <-tick.Next(healthInterval):
-		}
+	for next(done, tick.Next(healthInterval)) {
 		n.exitIfDiskHangs(n.disk())
 	}
 }
@@ -184,6 +177,30 @@ func (n *Node) die(err error) {
 	case <-time.After(time.Second):
 	}
 	n.mute() // errors from now on are a result of the exit
-	hangUp()
+	closeSockets()
 	os.Exit(cli.ExitFailure)
+}
+
+// Durable streams must not fill the disk, because everything else needs some space, and even
+// deleting data does. So they stop growing when less than 1 GiB is free, or a quarter of a small disk.
+const (
+	spareShare = 4
+	spareBytes = 1 << 30
+)
+
+const spaceInterval = time.Second
+
+// watchSpace notes every second whether the disk has space for durable streams, until done is closed.
+func (n *Node) watchSpace(store *pebblestore.Store, done <-chan struct{}) {
+	for {
+		if free, total, err := store.Space(); err == nil {
+			full := free < min(total/spareShare, spareBytes)
+			if n.diskFull.Swap(full) != full && full {
+				n.log.Warn("little disk space is left, so durable streams can't grow; free some space", "free_bytes", free)
+			}
+		}
+		if !next(done, tick.Next(spaceInterval)) {
+			return
+		}
+	}
 }

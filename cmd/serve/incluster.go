@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -103,7 +102,7 @@ func (n *Node) remote() *remoting.Config {
 	}
 	if id := n.cfg.identity; id != nil {
 		cfg.Server = id.Server()
-		cfg.Client = func(peer string) *tls.Config { return id.Client(peer) }
+		cfg.Client = id.Client
 	}
 	return cfg
 }

@@ -24,7 +24,7 @@ func (n *Node) listen(ctx context.Context) error {
 	}
 	listen := new(net.ListenConfig).Listen
 	n.admin, adminErr = n.bind(ctx, "admin", n.cfg.admin, listen)
-	if n.cfg.adminMoves && errors.Is(adminErr, syscall.EADDRINUSE) {
+	if n.cfg.adminIsDefault && errors.Is(adminErr, syscall.EADDRINUSE) {
 		if n.admin, adminErr = n.bind(ctx, "admin", localhost+":0", listen); adminErr == nil {
 			n.log.Warn("another program uses the default admin address, so this server uses a free port; set --admin to choose an address",
 				"default", n.cfg.admin, "admin", n.admin[0].Addr())

@@ -85,7 +85,7 @@ func (t repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 		about.WriteString(cause(a))
 		return true
 	})
-	write, leftOut := t.seen.take(r.Message, about.String(), time.Now())
+	write, leftOut := t.seen.allow(r.Message, about.String(), time.Now())
 	if !write {
 		return nil
 	}
@@ -106,8 +106,8 @@ func cause(a slog.Attr) string {
 	return ""
 }
 
-// take reports whether to write a line, and how many equal ones were left out.
-func (c *warnings) take(text, cause string, now time.Time) (write bool, leftOut int) {
+// allow reports whether to write a line, and how many equal ones were left out.
+func (c *warnings) allow(text, cause string, now time.Time) (write bool, leftOut int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now.Sub(c.since) >= repeatInterval {

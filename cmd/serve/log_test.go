@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestRepeatedComplaintsAreThinned(t *testing.T) {
+func TestRepeatedWarningsAreLeftOut(t *testing.T) {
 	var out bytes.Buffer
 	leftOut := prometheus.NewCounter(prometheus.CounterOpts{Name: "left_out"})
 	log := slog.New(newRepeatFilter(slog.NewTextHandler(&out, nil), leftOut))
@@ -33,19 +33,19 @@ func TestRepeatedComplaintsAreThinned(t *testing.T) {
 	}
 }
 
-func TestManyCausesOfOneComplaint(t *testing.T) {
+func TestManyCausesOfOneWarning(t *testing.T) {
 	c := &warnings{leftOut: prometheus.NewCounter(prometheus.CounterOpts{}), known: map[string]*warning{}, count: map[string]int{}}
 	now, written := time.Now(), 0
 	for i := range 5 * maxKnown {
-		if write, _ := c.take("a room is damaged", string(rune('a'+i)), now); write {
+		if write, _ := c.allow("a room is damaged", string(rune('a'+i)), now); write {
 			written++
 		}
 	}
 	if written != maxCauses+1 {
 		t.Errorf("%d lines in a minute", written)
 	}
-	write, leftOut := c.take("a room is damaged", "a", now.Add(repeatInterval))
-	again, others := c.take("a room is damaged", "", now.Add(repeatInterval))
+	write, leftOut := c.allow("a room is damaged", "a", now.Add(repeatInterval))
+	again, others := c.allow("a room is damaged", "", now.Add(repeatInterval))
 	if !write || leftOut != 0 || !again || others != 5*maxKnown-written {
 		t.Errorf("a minute later: %v, %d left out; %v, %d left out", write, leftOut, again, others)
 	}

@@ -26,8 +26,7 @@ const (
 // collector keeps about as much free memory as is in use. With many idle streams, that would be
 // most of the memory that they need.
 func freeMemory(ctx context.Context) {
-	tick := time.NewTicker(quietTick)
-	defer tick.Stop()
+	tick := time.Tick(quietTick)
 	sample := []metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"},
@@ -35,12 +34,7 @@ func freeMemory(ctx context.Context) {
 		{Name: "/gc/heap/live:bytes"},
 	}
 	var last uint64
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for next(ctx.Done(), tick) {
 		metrics.Read(sample)
 		allocated := sample[0].Value.Uint64()
 		quiet := allocated-last < quietAllocs
@@ -52,10 +46,10 @@ func freeMemory(ctx context.Context) {
 	}
 }
 
-// collectSeldom lets the heap grow to this size, in bytes, before the garbage collector runs. By
+// delayGC lets the heap grow to this size, in bytes, before the garbage collector runs. By
 // default it runs when the heap has doubled. A node with few rooms has a small heap, so under load it
 // would run several times a second.
-func collectSeldom(size int64) {
+func delayGC(size int64) {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	var adjust func(struct{})
 	adjust = func(struct{}) {
@@ -68,7 +62,7 @@ func collectSeldom(size int64) {
 
 // growth returns by how many percent a heap may grow until the next collection. The maximum bounds the
 // heap when much more memory comes into use at once.
-func growth(live, size int64) int { return int(within(100*size/max(live, 1)-100, 100, 400)) }
+func growth(live, size int64) int { return int(clamp(100*size/max(live, 1)-100, 100, 400)) }
 
 // memoryShares divides the memory of this process, in bytes. The rest, about half, is for streams,
 // requests and the garbage collector.
@@ -98,20 +92,20 @@ func memoryLimit() int64 {
 	return int64(min(heapLimit(total), math.MaxInt64))
 }
 
-// leastLimit is the memory that a node may use even if its limit is lower. With less, it would
+// minMemoryLimit is the memory that a node may use even if its limit is lower. With less, it would
 // refuse everything.
-const leastLimit = 96 << 20
+const minMemoryLimit = 96 << 20
 
 func sharesOf(limit int64) memoryShares {
 	return memoryShares{
-		guard:   memory.NewGuard(max(limit, leastLimit)),
+		guard:   memory.NewGuard(max(limit, minMemoryLimit)),
 		rooms:   max(limit/4, 16<<20),
-		cache:   within(limit/32, 4<<20, 32<<20),
-		table:   within(limit/48, 4<<20, 32<<20),
-		commits: int(within(limit/16, 8<<20, 64<<20)),
-		peer:    int(within(limit/16, 16<<20, 64<<20)),
+		cache:   clamp(limit/32, 4<<20, 32<<20),
+		table:   clamp(limit/48, 4<<20, 32<<20),
+		commits: int(clamp(limit/16, 8<<20, 64<<20)),
+		peer:    int(clamp(limit/16, 16<<20, 64<<20)),
 	}
 }
 
-// within returns n, or the nearest bound if n is outside the range.
-func within(n, least, most int64) int64 { return min(max(n, least), most) }
+// clamp returns n, or the nearest bound if n is outside the range.
+func clamp(n, least, most int64) int64 { return min(max(n, least), most) }

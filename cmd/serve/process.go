@@ -21,7 +21,7 @@ func OwnProcess() {
 		return heapLimit(total), err
 	}))
 	if os.Getenv("GOGC") == "" {
-		collectSeldom(within(memoryLimit()/8, 0, 128<<20))
+		delayGC(clamp(memoryLimit()/8, 0, 128<<20))
 	}
 }
 

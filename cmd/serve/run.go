@@ -191,12 +191,10 @@ func (n *Node) startWork(ctx context.Context) *work {
 
 // await waits until Program.Started has returned, but at most for stopGrace, and returns its error.
 func (n *Node) await(w *work) error {
-	timer := time.NewTimer(stopGrace)
-	defer timer.Stop()
 	select {
 	case <-w.ended:
 		return w.err
-	case <-timer.C:
+	case <-time.After(stopGrace):
 		n.log.Warn("the program's function Started has not returned; stopping without it", "after", stopGrace)
 		return nil
 	}

@@ -176,9 +176,9 @@ func TestRunInCluster(t *testing.T) {
 	}
 }
 
-// TestRunLetsGo checks that a node releases all its resources after an error. It also refuses a
+// TestRunReleasesResources checks that a node releases all its resources after an error. It also refuses a
 // directory that is in use.
-func TestRunLetsGo(t *testing.T) {
+func TestRunReleasesResources(t *testing.T) {
 	data := t.TempDir()
 	r := start(t, Program{}, "--data", data)
 	args := []string{"--listen", "127.0.0.1:0", "--admin", "off", "--data", data}
@@ -208,7 +208,7 @@ func TestRunBesideAnother(t *testing.T) {
 		}
 	}
 	cfg := first.node.cfg
-	cfg.listen, cfg.admin, cfg.adminMoves = "localhost:0", first.node.admin[0].Addr().String(), true
+	cfg.listen, cfg.admin, cfg.adminIsDefault = "localhost:0", first.node.admin[0].Addr().String(), true
 	n := newNode(Program{}, cfg, io.Discard)
 	defer n.close()
 	if err := n.listen(t.Context()); err != nil || len(n.admin) == 0 {

@@ -2,11 +2,8 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -20,54 +17,6 @@ import (
 // delivers the rest.
 const flushTimeout = 5 * time.Second
 
-// check refuses wrong combinations of settings, and reads the files.
-func (s *sinkConfig) check(refused map[string]bool, insecure bool) error {
-	return errors.Join(s.checkKafka(refused), s.checkPassword(insecure), s.checkWebhook(refused))
-}
-
-// checkPassword refuses to send a password without encryption over a network.
-func (s *sinkConfig) checkPassword(insecure bool) error {
-	if s.sasl != kafka.MechanismPlain || s.kafkaTLS || insecure || !slices.ContainsFunc(s.brokers, beyondLoopback) {
-		return nil
-	}
-	return refuse("kafka-sasl", "plain sends the password without encryption; set kafka-tls, or insecure if you want this")
-}
-
-func (s *sinkConfig) checkKafka(refused map[string]bool) error {
-	if refused["kafka-brokers"] {
-		return nil
-	}
-	var bad []error
-	needs := func(key string, set bool, other string, there bool) {
-		if set && !there && !refused[other] {
-			bad = append(bad, refuse(key, "has an effect only with %s, so set that too", other))
-		}
-	}
-	there := len(s.brokers) > 0
-	if there && s.topic == "" && !refused["kafka-topic"] {
-		s.topic = s.defaultTopic
-	}
-	needs("kafka-topic", s.topic != "", "kafka-brokers", there)
-	needs("kafka-consume", s.consume != "", "kafka-brokers", there)
-	needs("kafka-tls", s.kafkaTLS, "kafka-brokers", there)
-	needs("kafka-sasl", s.sasl != "", "kafka-brokers", there)
-	needs("kafka-ca-file", s.kafkaCA != "", "kafka-tls", s.kafkaTLS)
-	needs("kafka-cert-file", s.kafkaCert != "", "kafka-tls", s.kafkaTLS)
-	needs("kafka-cert-file", s.kafkaCert != "", "kafka-key-file", s.kafkaKey != "")
-	needs("kafka-key-file", s.kafkaKey != "", "kafka-cert-file", s.kafkaCert != "")
-	needs("kafka-user", s.kafkaUser != "", "kafka-sasl", s.sasl != "")
-	needs("kafka-sasl", s.sasl != "", "kafka-user", s.kafkaUser != "")
-	needs("kafka-sasl", s.sasl != "", "kafka-password-file", s.passwordFile != "")
-	needs("kafka-password-file", s.passwordFile != "", "kafka-sasl", s.sasl != "")
-	if there && s.consume != "" && s.consume == s.topic {
-		bad = append(bad, refuse("kafka-consume", "is the topic of kafka-topic, so every message would be published again and again"))
-	}
-	if there && len(bad) == 0 {
-		bad = append(bad, s.loadKafka())
-	}
-	return errors.Join(bad...)
-}
-
 // loadKafka reads the files for the connection to Kafka.
 func (s *sinkConfig) loadKafka() (err error) {
 	s.kafka = kafka.Config{Brokers: s.brokers}
@@ -77,31 +26,14 @@ func (s *sinkConfig) loadKafka() (err error) {
 		}
 	}
 	if s.sasl != "" {
-		password, err := readPassword("kafka-password-file", s.passwordFile)
+		secrets, err := readSecrets("kafka-password-file", s.passwordFile, 1, func(content []byte) ([][]byte, error) {
+			password, err := secretfile.Secret(content) // it may have any form
+			return [][]byte{password}, err
+		})
 		if err != nil {
 			return err
 		}
-		s.kafka.SASL = kafka.SASL{Mechanism: s.sasl, User: s.kafkaUser, Password: password}
-	}
-	return nil
-}
-
-func (s *sinkConfig) checkWebhook(refused map[string]bool) (err error) {
-	switch {
-	case refused["webhook-url"] || refused["webhook-key-file"]:
-		return nil
-	case s.webhook == "" && s.webhookKeyFile == "":
-		return nil
-	case s.webhook == "":
-		return refuse("webhook-key-file", "has an effect only with webhook-url, so set that too")
-	case s.webhookKeyFile == "":
-		return refuse("webhook-url", "needs webhook-key-file, so that the receiver can verify who sends the requests")
-	}
-	if s.hookKeys, err = s.readHookKeys(); err != nil {
-		return err
-	}
-	if err := (webhook.Config{URL: s.webhook, Keys: s.hookKeys}).Validate(); err != nil {
-		return refuse("webhook-url", "%s", strings.TrimPrefix(err.Error(), "webhook: "))
+		s.kafka.SASL = kafka.SASL{Mechanism: s.sasl, User: s.kafkaUser, Password: string(secrets[0])}
 	}
 	return nil
 }
@@ -111,20 +43,6 @@ func (s *sinkConfig) readHookKeys() ([][]byte, error) {
 	return readSecrets("webhook-key-file", s.webhookKeyFile, webhook.MinKey, func(content []byte) ([][]byte, error) {
 		return secretfile.SigningKeys(content, webhook.MinKey)
 	})
-}
-
-// refreshHooks reads the keys of the webhook again.
-func (n *Node) refreshHooks() {
-	if n.hooks == nil {
-		return
-	}
-	keys, err := n.cfg.sinks.readHookKeys()
-	if err == nil {
-		err = n.hooks.SetKeys(keys)
-	}
-	if err != nil {
-		n.log.Warn("can't use the new webhook keys, so the old ones stay in use", "err", err)
-	}
 }
 
 // openSinks opens the connections to Kafka and the webhook.
@@ -239,16 +157,4 @@ func readSecrets(key, file string, least int, parse func(content []byte) ([][]by
 		}
 	}
 	return secrets, nil
-}
-
-// readPassword reads a file with a password, which may have any form.
-func readPassword(key, file string) (string, error) {
-	secrets, err := readSecrets(key, file, 1, func(content []byte) ([][]byte, error) {
-		secret, err := secretfile.Secret(content)
-		return [][]byte{secret}, err
-	})
-	if err != nil {
-		return "", err
-	}
-	return string(secrets[0]), nil
 }

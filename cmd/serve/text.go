@@ -14,37 +14,25 @@ import (
 // this file remove them where that is clear, and refuse ambiguous values. So no server starts with a
 // value that its operator did not mean.
 
-// take sets the setting to one value of the input g.
-func (s setting) take(cfg *config, g input, value string) error {
+// set stores one value of the input.
+func (f field) set(in input, value string) error {
 	value = trim(value)
-	short := value
-	if !g.typed {
-		short = withoutComment(value, s.list)
+	if short := withoutComment(value, f.list); short != value && !in.fromShell {
+		if _, err := f.parse(value); err == nil {
+			return fmt.Errorf("%q may end with a comment: remove %q, or put the whole value in quotes if that is part of it",
+				value, trim(value[len(short):]))
+		}
+		value = short
 	}
-	if short != value && s.parse(new(config), value) == nil {
-		return fmt.Errorf("%q may end with a comment: remove %q, or put the whole value in quotes if that is part of it",
-			value, trim(value[len(short):]))
+	store, err := f.parse(value)
+	if err == nil {
+		store()
 	}
-	return s.parse(cfg, short)
+	return err
 }
 
-// parse sets a value without a comment. Lists remove the quotes of their items.
-func (s setting) parse(cfg *config, value string) error {
-	if s.list {
-		return s.set(cfg, value)
-	}
-	value, err := unquote(value)
-	if err != nil {
-		return err
-	}
-	if i := strings.IndexFunc(value, unseen); i >= 0 {
-		return fmt.Errorf("%q contains a line end or an invisible character: type it again", value)
-	}
-	return s.set(cfg, value)
-}
-
-// unseen reports characters that no value contains.
-func unseen(r rune) bool { return unicode.IsControl(r) || r == '\ufeff' || r == '\u200b' }
+// invisible reports characters that no value contains.
+func invisible(r rune) bool { return unicode.IsControl(r) || r == '\ufeff' || r == '\u200b' }
 
 // trim removes spaces, line ends and invisible characters around the text.
 func trim(text string) string {

@@ -1,7 +1,10 @@
 package serve
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -12,11 +15,53 @@ import (
 	"strings"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
-// setter parses the value of one setting and stores it in the configuration.
-type setter = func(cfg *config, text string) error
+// field is the place of a setting in the configuration.
+type field struct {
+	list bool // may be set several times; the values are joined
+	// parse checks a text, and returns a function that stores its value.
+	parse func(text string) (store func(), err error)
+}
+
+// parser returns the value of a text, or says what is wrong with the text.
+type parser[T any] = func(text string) (T, error)
+
+// one returns a field with one value.
+func one[T any](to *T, parse parser[T]) field {
+	return field{parse: func(text string) (func(), error) {
+		text, err := unquote(text)
+		if err != nil {
+			return nil, err
+		}
+		if strings.ContainsFunc(text, invisible) {
+			return nil, fmt.Errorf("%q contains a line end or an invisible character: type it again", text)
+		}
+		value, err := parse(text)
+		return func() { *to = value }, err
+	}}
+}
+
+// list returns a field with several values.
+func list[T any](to *[]T, parse parser[T]) field {
+	return field{list: true, parse: func(text string) (func(), error) {
+		texts, err := items(text)
+		var values []T
+		for _, text := range texts {
+			value, err := parse(text)
+			if err != nil && strings.ContainsAny(text, " \t") {
+				return nil, fmt.Errorf("%w; put commas between several values", err)
+			}
+			if err != nil {
+				return nil, err
+			}
+			values = append(values, value)
+		}
+		return func() { *to = append(*to, values...) }, err
+	}}
+}
 
 const (
 	// minInterval prevents a busy loop after a typing error.
@@ -25,39 +70,29 @@ const (
 	maxNodeName = 64
 )
 
-// zeroRule says whether 0 is allowed although it is below the minimum.
-type zeroRule bool
-
-const (
-	orZero  zeroRule = true
-	notZero zeroRule = false
-)
-
 // unexpanded matches a variable that a shell or a template should have replaced.
 var unexpanded = regexp.MustCompile(`\$[{(]|\{\{`)
 
-func text(field func(*config) *string) setter {
-	return func(c *config, value string) error {
-		if value == "" {
-			return fmt.Errorf("must not be empty")
-		}
-		if sign := unexpanded.FindString(value); sign != "" {
-			return fmt.Errorf("%q contains %q, which a shell or template should have replaced", value, sign)
-		}
-		*field(c) = value
-		return nil
+func text(value string) (string, error) {
+	if value == "" {
+		return "", errors.New("must not be empty")
 	}
+	if sign := unexpanded.FindString(value); sign != "" {
+		return "", fmt.Errorf("%q contains %q, which a shell or template should have replaced", value, sign)
+	}
+	return value, nil
 }
 
 // name accepts valid names of nodes and clusters.
-func name(field func(*config) *string) setter {
-	return func(c *config, value string) error {
-		if err := CheckNode(value); err != nil {
-			return err
-		}
-		*field(c) = value
-		return nil
-	}
+func name(value string) (string, error) { return value, CheckNode(value) }
+
+// notInName matches a character that the names of nodes cannot have.
+var notInName = regexp.MustCompile(`[^\w.-]`)
+
+// nodeName replaces each byte that node names cannot have.
+func nodeName(text string) string {
+	dashes := func(s string) string { return strings.Repeat("-", len(s)) }
+	return cmp.Or(notInName.ReplaceAllStringFunc(text[:min(len(text), maxNodeName)], dashes), "parlor")
 }
 
 // CheckNode returns an error if a node or a cluster can't have this name. Its text can follow
@@ -70,105 +105,90 @@ func CheckNode(value string) error {
 }
 
 // oneOf accepts one of the choices, also in capitals and with _ instead of -.
-func oneOf(field func(*config) *string, choices ...string) setter {
-	return func(c *config, value string) error {
-		plain := strings.ReplaceAll(strings.ToLower(value), "_", "-")
-		if !slices.Contains(choices, plain) {
-			return fmt.Errorf("%q is not one of %s", value, strings.Join(choices, ", "))
+func oneOf(choices ...string) parser[string] {
+	return func(value string) (string, error) {
+		if plain := strings.ReplaceAll(strings.ToLower(value), "_", "-"); slices.Contains(choices, plain) {
+			return plain, nil
 		}
-		*field(c) = plain
-		return nil
+		return "", fmt.Errorf("%q is not one of %s", value, strings.Join(choices, ", "))
 	}
 }
 
-func boolean(field func(*config) *bool) setter {
-	return func(c *config, value string) error {
-		switch strings.ToLower(value) {
-		case "true", "t", "yes", "y", "on", "1":
-			*field(c) = true
-		case "false", "f", "no", "n", "off", "0":
-			*field(c) = false
-		default:
-			return fmt.Errorf("%q is neither true nor false", value)
+func boolean(value string) (bool, error) {
+	switch strings.ToLower(value) {
+	case "true", "t", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "f", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, fmt.Errorf("%q is neither true nor false", value)
+}
+
+func number(least, most int) parser[int] {
+	return func(value string) (int, error) {
+		if n, err := strconv.Atoi(value); err == nil && least <= n && n <= most {
+			return n, nil
 		}
-		return nil
+		return 0, fmt.Errorf("%q is not a whole number from %d to %d", value, least, most)
 	}
 }
 
-func number(field func(*config) *int, least, most int) setter {
-	return func(c *config, value string) error {
-		n, err := strconv.Atoi(value)
-		if err != nil || n < least || n > most {
-			return fmt.Errorf("%q is not a whole number from %d to %d", value, least, most)
-		}
-		*field(c) = n
-		return nil
-	}
-}
-
-func duration(field func(*config) *time.Duration, least, most time.Duration, zero zeroRule) setter {
-	return func(c *config, value string) error {
+func duration(least, most time.Duration) parser[time.Duration] {
+	return func(value string) (time.Duration, error) {
 		d, err := cli.ParseDuration(value)
-		if err != nil {
-			return err
+		if err == nil && (d < least || d > most) {
+			err = fmt.Errorf("%s is not from %s to %s", d, least, most)
 		}
-		if d == 0 && zero == orZero {
-			*field(c) = 0
-			return nil
-		}
-		if d < least || d > most {
-			also := ""
-			if zero == orZero && least > 0 {
-				also = "0 or "
-			}
-			return fmt.Errorf("%s is not %sfrom %s to %s", d, also, least, most)
-		}
-		*field(c) = d
-		return nil
+		return d, err
 	}
 }
 
-func size(field func(*config) *int, least, most int) setter {
-	return func(c *config, value string) error {
+func intervalOrZero(value string) (time.Duration, error) {
+	d, err := cli.ParseDuration(value)
+	if err == nil && d != 0 && (d < minInterval || d > maxInterval) {
+		err = fmt.Errorf("%s is not 0 or from %s to %s", d, minInterval, maxInterval)
+	}
+	return d, err
+}
+
+func size(least, most int) parser[int] {
+	return func(value string) (int, error) {
 		n, err := cli.ParseSize(value)
-		if err != nil {
-			return err
+		if err == nil && (n < int64(least) || n > int64(most)) {
+			err = fmt.Errorf("%q is not from %d to %d bytes", value, least, most)
 		}
-		if n < int64(least) || n > int64(most) {
-			return fmt.Errorf("%q is not from %d to %d bytes", value, least, most)
-		}
-		*field(c) = int(n)
-		return nil
+		return int(n), err
 	}
 }
 
-// list parses several values and appends them.
-func list(field func(*config) *[]string, parse func(string) (string, error)) setter {
-	return func(c *config, value string) error {
-		texts, err := items(value)
-		if err != nil {
-			return err
-		}
-		for _, text := range texts {
-			item, err := parse(text)
-			if err != nil && strings.ContainsAny(text, " \t") {
-				return fmt.Errorf("%w; put commas between several values", err)
-			}
-			if err != nil {
-				return err
-			}
-			*field(c) = append(*field(c), item)
-		}
-		return nil
+func logLevel(value string) (slog.Level, error) {
+	levels := map[string]slog.Level{
+		"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "warning": slog.LevelWarn, "error": slog.LevelError,
 	}
+	if level, ok := levels[strings.ToLower(value)]; ok {
+		return level, nil
+	}
+	return 0, fmt.Errorf("%q is not one of debug, info, warn, error", value)
 }
 
-func nodeByte(c byte) bool {
-	switch {
-	case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		return true
+func descriptor(value string) (int, error) {
+	fd, err := number(-1, 1<<20)(value)
+	if err == nil && 0 <= fd && fd < 3 {
+		err = fmt.Errorf("%d is a standard stream: use 3 or more, or -1 for none", fd)
 	}
-	return c == '.' || c == '_' || c == '-'
+	return fd, err
+}
+
+// network parses a network or a single address.
+func network(value string) (netip.Prefix, error) {
+	if ip, err := netip.ParseAddr(strings.Trim(value, "[]")); err == nil {
+		return ip.Prefix(ip.BitLen())
+	}
+	prefix, err := netip.ParsePrefix(value)
+	if err != nil {
+		return prefix, fmt.Errorf("%q is neither a network such as 10.0.0.0/8 nor an address", value)
+	}
+	return prefix.Masked(), nil
 }
 
 // localhost means both loopback addresses, 127.0.0.1 and ::1.
@@ -176,22 +196,44 @@ const localhost = "localhost"
 
 // listenAddress parses an address to listen on. If the port is missing, it is that of the default.
 // A port alone means localhost.
-func listenAddress(field func(*config) *string, def string) setter {
+func listenAddress(def string) parser[string] {
 	_, port, _ := net.SplitHostPort(def)
-	return func(c *config, value string) error {
+	return func(value string) (string, error) {
 		if rest, isURL := strings.CutPrefix(value, "http://"); isURL {
 			value = strings.TrimSuffix(rest, "/")
 		}
 		if _, err := strconv.ParseUint(value, 10, 64); err == nil {
 			value = net.JoinHostPort(localhost, value)
 		}
-		addr, err := hostPort(value, port)
-		if err != nil {
-			return err
-		}
-		*field(c) = addr
-		return nil
+		return hostPort(value, port)
 	}
+}
+
+func adminAddress(value string) (string, error) {
+	if slices.Contains([]string{"off", "none", "no", "false"}, strings.ToLower(value)) {
+		return "", nil
+	}
+	return listenAddress(defaultAdmin)(value)
+}
+
+// clusterAddress parses an address of a node. Two more ports must exist after its port. An empty
+// value means none, so that a flag can remove the address that the configuration file has.
+func clusterAddress(value string) (string, error) {
+	if value == "" {
+		return "", nil
+	}
+	value, err := address(value)
+	if err != nil {
+		return "", err
+	}
+	host, port, _ := net.SplitHostPort(value)
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		return "", fmt.Errorf("%q is not the address of one machine, so other nodes can't connect to it", value)
+	}
+	if n, _ := strconv.Atoi(port); n < 1 || n > cluster.MaxPort {
+		return "", fmt.Errorf("port %s is not a number from 1 to %d; the next two ports are used too", port, cluster.MaxPort)
+	}
+	return value, nil
 }
 
 // address parses the address of another program.
@@ -233,47 +275,6 @@ func checkPort(port string) error {
 		return fmt.Errorf("port %q is not a number from 0 to 65535", port)
 	}
 	return nil
-}
-
-// beyondLoopback reports whether other machines may be able to reach a listener on the address. It
-// does not look up names, since their addresses may change.
-func beyondLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return true
-	}
-	if strings.EqualFold(host, localhost) {
-		return false
-	}
-	ip, err := netip.ParseAddr(host)
-	return err != nil || !ip.Unmap().IsLoopback()
-}
-
-// sameHost reports whether listeners on the two hosts would conflict if they had the same port.
-func sameHost(a, b string) bool {
-	every := func(host string) bool {
-		ip, err := netip.ParseAddr(host)
-		return host == "" || err == nil && ip.IsUnspecified()
-	}
-	local := func(host string) string {
-		if strings.EqualFold(host, localhost) {
-			return "127.0.0.1"
-		}
-		return host
-	}
-	return every(a) || every(b) || local(a) == local(b)
-}
-
-// file parses the name of a file or directory.
-func file(field func(*config) *string) setter {
-	return func(c *config, value string) error {
-		path, err := filePath(value)
-		if err != nil {
-			return err
-		}
-		*field(c) = path
-		return nil
-	}
 }
 
 // home matches the home directory as people write it in shells.

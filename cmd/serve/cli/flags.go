@@ -48,7 +48,7 @@ func (fs *FlagSet) Parse(args []string, least, most int, w io.Writer) ([]string,
 			rest = append(rest, arg)
 			continue
 		}
-		name, value, given := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
+		name, value, hasValue := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
 		if name == "h" || name == "help" {
 			fs.Help(w)
 			return nil, flag.ErrHelp
@@ -60,7 +60,7 @@ func (fs *FlagSet) Parse(args []string, least, most int, w io.Writer) ([]string,
 		if f == nil {
 			return nil, fs.unknown(strings.TrimSuffix(arg, "="+value), name)
 		}
-		if !given {
+		if !hasValue {
 			if isBool(f) {
 				value = "true"
 			} else if len(args) > 0 {

@@ -6,9 +6,9 @@ import (
 	"syscall"
 )
 
-// hangUp closes all connections and listeners of the process, so that clients and other nodes
+// closeSockets closes all connections and listeners of the process, so that clients and other nodes
 // notice at once that it has stopped.
-func hangUp() {
+func closeSockets() {
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		return // the operating system closes them when the process ends
