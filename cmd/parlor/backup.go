@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/term"
-
 	"github.com/parlor-sse/parlor/actors/client"
 	"github.com/parlor-sse/parlor/cmd/serve"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
@@ -58,7 +56,7 @@ func runBackup(ctx context.Context, args []string, p process) error {
 	if info, err := os.Stat(to); len(nodes) > 1 && (to == "-" || err != nil || !info.IsDir()) {
 		return cli.Usagef("%s is not a directory: the backups of several nodes need one that exists", to)
 	}
-	if f, ok := p.stdout.(*os.File); ok && to == "-" && term.IsTerminal(int(f.Fd())) {
+	if to == "-" && isTerminal(p.stdout) {
 		return cli.Usagef("standard output is a terminal: write a file or a directory instead of -")
 	}
 	return backUp(nodes, open, to, p)
@@ -81,11 +79,11 @@ func backUp(nodes []string, open func(node string) (io.ReadCloser, error), to st
 		return saveBackup(io.TeeReader(from, progress), to)
 	}
 	files, errs := make([]string, len(nodes)), make([]error, len(nodes))
-	var copies sync.WaitGroup
+	var work sync.WaitGroup
 	for i, node := range nodes {
-		copies.Go(func() { files[i], errs[i] = one(node) })
+		work.Go(func() { files[i], errs[i] = one(node) })
 	}
-	copies.Wait()
+	work.Wait()
 	progress.done()
 	for i, file := range files {
 		if file != "" {
@@ -107,7 +105,7 @@ func askForBackup(ctx context.Context, admin, tokenFile string, p process) (io.R
 	if err != nil {
 		return nil, cli.Usagef("--admin: %v", err)
 	}
-	if err := (server{tokenFile: &tokenFile, process: p}).identify(c); err != nil {
+	if err := useTokenFile(c, tokenFile, p); err != nil {
 		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "/backup", nil)

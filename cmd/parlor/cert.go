@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -36,39 +37,40 @@ const (
 	maxCertNodes = 1000
 )
 
-// certOptions are the flags of cert.
-type certOptions struct {
-	out   string
+// certWriter writes the files to a directory, and prints a line for each.
+type certWriter struct {
+	dir   string
 	days  int
 	force bool
 	nodes []string
+	now   time.Time
+	out   io.Writer
 }
 
 func runCert(_ context.Context, args []string, p process) error {
 	fs := cli.NewFlagSet("parlor cert", "[FLAGS] NODE...", certAbout)
 	fs.Examples = "parlor cert n1 n2 n3\nparlor cert --out /etc/parlor/certs --days 90 n4"
-	var o certOptions
-	fs.StringVar(&o.out, "out", "parlor-certs", "`DIR`: directory for the files; it is created if necessary")
-	fs.IntVar(&o.days, "days", 365, "`N`: number of days for which the nodes' certificates are valid, 1 to 3650, but not longer than the authority, which is valid for 3650 days")
-	fs.BoolVar(&o.force, "force", false, "replace existing certificates and keys of these nodes")
+	w := &certWriter{now: time.Now(), out: p.stdout}
+	fs.StringVar(&w.dir, "out", "parlor-certs", "`DIR`: directory for the files; it is created if necessary")
+	fs.IntVar(&w.days, "days", 365, "`N`: number of days for which the nodes' certificates are valid, 1 to 3650, but not longer than the authority, which is valid for 3650 days")
+	fs.BoolVar(&w.force, "force", false, "replace existing certificates and keys of these nodes")
 	var err error
-	if o.nodes, err = fs.Parse(args, 1, maxCertNodes, p.stdout); err != nil {
+	if w.nodes, err = fs.Parse(args, 1, maxCertNodes, p.stdout); err != nil {
 		return err
 	}
-	if o.out == "" {
+	if w.dir == "" {
 		return cli.Usagef("--out must not be empty")
 	}
-	if o.days < 1 || o.days > maxCertDays {
-		return cli.Usagef("--days: %d is not a whole number from 1 to %d", o.days, maxCertDays)
+	if w.days < 1 || w.days > maxCertDays {
+		return cli.Usagef("--days: %d is not a whole number from 1 to %d", w.days, maxCertDays)
 	}
-	if err := checkCertNodes(o.nodes); err != nil {
+	if err := checkCertNodes(w.nodes); err != nil {
 		return err
 	}
-	w := &certWriter{dir: o.out, now: time.Now(), out: p.stdout}
-	if err := w.write(o); err != nil {
+	if err := w.write(); err != nil {
 		return err
 	}
-	printAdvice(p.stdout, o)
+	w.printAdvice()
 	return nil
 }
 
@@ -93,22 +95,19 @@ func checkCertNodes(nodes []string) error {
 }
 
 // printAdvice explains what to do with the files.
-func printAdvice(w io.Writer, o certOptions) {
-	node := o.nodes[0]
-	in := func(name string) string { return shellWord(filepath.Join(o.out, name)) }
-	fmt.Fprintf(w, "\nCopy ca.pem, gossip.key and its own two files to each node, and ca-key.pem to none.\n"+
+func (w *certWriter) printAdvice() {
+	node := w.nodes[0]
+	in := func(name string) string { return shellWord(filepath.Join(w.dir, name)) }
+	fmt.Fprintf(w.out, "\nCopy ca.pem, gossip.key and its own two files to each node, and ca-key.pem to none.\n"+
 		"Start the first node like this, with its own HOST in --cluster and the others in --join:\n\n"+
 		"  parlor serve --node %s --cluster HOST:7946 --join HOST:7946,... --expect %d \\\n"+
 		"    --cluster-cert %s --cluster-key %s \\\n    --cluster-ca %s --gossip-key-file %s\n",
-		node, len(o.nodes), in(node+".pem"), in(node+"-key.pem"), in("ca.pem"), in("gossip.key"))
+		node, len(w.nodes), in(node+".pem"), in(node+"-key.pem"), in("ca.pem"), in("gossip.key"))
 }
 
 // shellWord quotes a text if a shell would not read it as one word.
 func shellWord(text string) string {
-	plain := func(r rune) bool {
-		return r == '/' || serve.CheckNode(string(r)) == nil
-	}
-	if strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
+	if regexp.MustCompile(`^[\w./-]*$`).MatchString(text) {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
@@ -120,24 +119,17 @@ const (
 	publicMode = 0o644
 )
 
-// certWriter writes the files to a directory, and prints a line for each.
-type certWriter struct {
-	dir string
-	now time.Time
-	out io.Writer
-}
-
 func (w *certWriter) path(name string) string { return filepath.Join(w.dir, name) }
 
-// write writes all missing files. Unless o.force is set, it first checks that the nodes have no
+// write writes all missing files. Unless w.force is set, it first checks that the nodes have no
 // files yet.
-func (w *certWriter) write(o certOptions) error {
-	if !o.force {
-		for _, n := range o.nodes {
+func (w *certWriter) write() error {
+	if !w.force {
+		for _, n := range w.nodes {
 			for _, file := range []string{w.path(n + ".pem"), w.path(n + "-key.pem")} {
-				if there, err := exists(file); err != nil {
+				if found, err := exists(file); err != nil {
 					return err
-				} else if there {
+				} else if found {
 					return cli.Usagef("NODE: %s exists already; use --force to replace the certificate and key of %s", file, n)
 				}
 			}
@@ -153,8 +145,8 @@ func (w *certWriter) write(o certOptions) error {
 	if err := w.gossipKey(); err != nil {
 		return err
 	}
-	for _, n := range o.nodes {
-		if err := w.node(authority, n, o); err != nil {
+	for _, n := range w.nodes {
+		if err := w.node(authority, n); err != nil {
 			return err
 		}
 	}
@@ -213,9 +205,9 @@ func readAuthority(certFile, keyFile string) (*certs.Authority, error) {
 // gossipKey makes the key that encrypts gossip, or checks the existing one.
 func (w *certWriter) gossipKey() error {
 	file := w.path("gossip.key")
-	if there, err := exists(file); err != nil {
+	if found, err := exists(file); err != nil {
 		return err
-	} else if there {
+	} else if found {
 		_, err := gossip.ReadKeys(file)
 		return err
 	}
@@ -228,12 +220,12 @@ func (w *certWriter) gossipKey() error {
 }
 
 // node makes a node's certificate and key.
-func (w *certWriter) node(a *certs.Authority, node string, o certOptions) error {
-	life, put := time.Duration(o.days)*day, writeNew
-	if o.force {
+func (w *certWriter) node(a *certs.Authority, node string) error {
+	validity, put := time.Duration(w.days)*day, writeNew
+	if w.force {
 		put = replace
 	}
-	certPEM, keyPEM, err := a.Issue(node, w.now, life)
+	certPEM, keyPEM, err := a.Issue(node, w.now, validity)
 	if err != nil {
 		return err
 	}
@@ -244,7 +236,7 @@ func (w *certWriter) node(a *certs.Authority, node string, o certOptions) error 
 	if err := put(certFile, certPEM, publicMode); err != nil {
 		return err
 	}
-	until := w.now.Add(life)
+	until := w.now.Add(validity)
 	if a.NotAfter().Before(until) {
 		until = a.NotAfter()
 	}

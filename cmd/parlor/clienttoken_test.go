@@ -61,8 +61,8 @@ func TestTokenIsNotShown(t *testing.T) {
 	}
 }
 
-// TestTokenFileIsNone uses files without exactly one token.
-func TestTokenFileIsNone(t *testing.T) {
+// TestInvalidTokenFile uses files without exactly one token.
+func TestInvalidTokenFile(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"empty": "\n", "two": "a b\n", "long": strings.Repeat("a", 9<<10)} {
 		file := filepath.Join(dir, name)

@@ -4,25 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-
-	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
 // runHealth is for health checks in containers, whose images have no curl.
 func runHealth(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor health", "[FLAGS]",
+	fs := newClientFlags("parlor health", "[FLAGS]",
 		"Checks whether a server is running. The exit code is 0 if it is, and 1 if it is\nnot. With --ready it checks whether the server is ready for clients. A server is\nnot ready while it waits for its cluster, and while it stops.")
 	fs.Examples = "parlor health\nparlor health --ready --server http://127.0.0.1:8080"
-	server := serverFlags(fs, p)
 	ready := fs.Bool("ready", false, "check whether the server is ready for clients")
-	if _, err := fs.Parse(args, 0, 0, p.stdout); err != nil {
-		return err
-	}
-	c, err := server.open()
+	c, _, err := fs.open(args, 0, 0, p)
 	if err != nil {
 		return err
 	}
-	defer c.HTTP.CloseIdleConnections()
 	route, state := "/health", "running"
 	if *ready {
 		route, state = "/ready", "ready"

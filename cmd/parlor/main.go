@@ -208,16 +208,6 @@ var (
 	}
 )
 
-// hintFor returns a function for cli.FlagSet.Hint that knows these synonyms.
-func hintFor(words ...synonym) func(name string, names []string) string {
-	return func(name string, names []string) string {
-		if say := find(words, name); say != "" {
-			return say
-		}
-		return cli.DidYouMean(name, names)
-	}
-}
-
 // runServe runs a node without rooms and routes of its own.
 func runServe(ctx context.Context, args []string, p process) error {
 	serve.OwnProcess()

@@ -10,7 +10,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/parlor-sse/parlor/actors"
-	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
 // ringAnswer is the answer of GET /members. Fields that an older server does not send are nil, and
@@ -29,18 +28,18 @@ type memberAnswer struct {
 }
 
 func runMembers(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor members", "[FLAGS]", "Lists the nodes of a server's cluster, and says what is wrong with them.")
+	fs := newClientFlags("parlor members", "[FLAGS]", "Lists the nodes of a server's cluster, and says what is wrong with them.")
 	fs.Examples = "parlor members\nparlor members --server http://10.0.0.7:8080"
-	c, asJSON, err := openToList(fs, "print the server's answer", args, p)
+	asJSON := fs.Bool("json", false, "print the server's answer")
+	c, _, err := fs.open(args, 0, 0, p)
 	if err != nil {
 		return err
 	}
-	defer c.HTTP.CloseIdleConnections()
 	var answer json.RawMessage
 	if err := getJSON(ctx, c, "/members", nil, &answer); err != nil {
 		return err
 	}
-	if asJSON {
+	if *asJSON {
 		_, err := fmt.Fprintln(p.stdout, printable(strings.TrimSpace(string(answer))))
 		return err
 	}

@@ -192,7 +192,7 @@ func (m *messageReader) objects(line []byte) ([]message, error) {
 		}
 		j.advance(len(j.text) - len(rest))
 		if !beginsObjects(rest) {
-			return nil, j.wrong(j.at, errors.New("there is something after a JSON object"))
+			return nil, j.errorAt(j.at, errors.New("there is something after a JSON object"))
 		}
 	}
 }
@@ -202,33 +202,24 @@ func errTooLong(line int) error {
 }
 
 // textObject returns the JSON object {"message": TEXT}.
-func textObject(text []byte) []byte {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	// Encoding a struct with one string never fails.
-	_ = enc.Encode(struct {
-		Message string `json:"message"`
-	}{string(text)})
-	return bytes.TrimSpace(buf.Bytes())
-}
+func textObject(text []byte) []byte { return encodeJSON(map[string]string{"message": string(text)}) }
 
 // jsonLines finds JSON objects that begin in a line. It reads more lines if it needs them.
 type jsonLines struct {
-	source *messageReader
-	err    error  // an error of source other than io.EOF
-	text   []byte // the lines that were read
-	given  int    // number of bytes of text that the decoder has read
-	first  int    // number of the first line in text
-	at     int    // index in text where the next value begins
-	line   int    // number of the line at this index
-	found  []message
+	source   *messageReader
+	err      error  // an error of source other than io.EOF
+	text     []byte // the lines that were read
+	consumed int    // number of bytes of text that the decoder has read
+	first    int    // number of the first line in text
+	at       int    // index in text where the next value begins
+	line     int    // number of the line at this index
+	found    []message
 }
 
 // read finds the object, or the objects of the array, that begins at j.at.
 func (j *jsonLines) read() error {
 	start := j.at
-	j.given = start
+	j.consumed = start
 	dec := jsontext.NewDecoder(j)
 	if dec.PeekKind() != '[' {
 		return j.object(dec, start)
@@ -244,7 +235,7 @@ func (j *jsonLines) read() error {
 		if err != nil {
 			return j.failed(start, err)
 		}
-		return j.wrong(start+int(dec.InputOffset())-len(value), errors.New("the array has an element that is not an object"))
+		return j.errorAt(start+int(dec.InputOffset())-len(value), errors.New("the array has an element that is not an object"))
 	}
 	_, _ = dec.ReadToken() // the ]
 	j.advance(start + int(dec.InputOffset()))
@@ -287,7 +278,7 @@ func (j *jsonLines) advance(to int) {
 
 // Read implements io.Reader for the decoder, line by line.
 func (j *jsonLines) Read(p []byte) (int, error) {
-	if j.given == len(j.text) {
+	if j.consumed == len(j.text) {
 		line, err := j.source.readLine()
 		if err == nil && len(j.text)+len(line) > maxInput {
 			err = fmt.Errorf("line %d: the JSON that ends here is larger than %d MiB: write one object a line", j.source.line, maxInput>>20)
@@ -300,8 +291,8 @@ func (j *jsonLines) Read(p []byte) (int, error) {
 		}
 		j.text = append(append(j.text, line...), '\n')
 	}
-	n := copy(p, j.text[j.given:])
-	j.given += n
+	n := copy(p, j.text[j.consumed:])
+	j.consumed += n
 	return n, nil
 }
 
@@ -312,15 +303,15 @@ func (j *jsonLines) failed(start int, err error) error {
 	case j.err != nil:
 		return j.err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return j.wrong(start, errors.New("the value that begins here has no end"))
+		return j.errorAt(start, errors.New("the value that begins here has no end"))
 	case errors.As(err, &syntax):
-		return j.wrong(start+int(syntax.ByteOffset), syntax.Err)
+		return j.errorAt(start+int(syntax.ByteOffset), syntax.Err)
 	}
-	return j.wrong(start, err)
+	return j.errorAt(start, err)
 }
 
-// wrong returns an error with the place in the input and a hint.
-func (j *jsonLines) wrong(at int, why error) error {
+// errorAt returns an error with the place in the input and a hint.
+func (j *jsonLines) errorAt(at int, why error) error {
 	line := j.first + bytes.Count(j.text[:at], []byte("\n"))
 	begin := bytes.LastIndexByte(j.text[:at], '\n') + 1
 	return fmt.Errorf("line %d, character %d: %w: correct the JSON, or use --text to send it as text",

@@ -61,7 +61,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-func TestMessagesThatAreNone(t *testing.T) {
+func TestInvalidMessages(t *testing.T) {
 	for input, want := range map[string]string{
 		"ok\n{'n':1}":            "line 2, character 2: invalid character",
 		"{\n \"a\": 1,\n}":       "line 3, character 1: invalid character",

@@ -1,12 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -34,43 +33,37 @@ tail -f app.log | parlor publish --text logs -`
 
 // publishOptions are the flags of publish.
 type publishOptions struct {
-	room    string
-	kind    string
-	event   string
-	client  string
-	user    string
-	key     string
-	timeout time.Duration
-	form    inputForm
-	json    bool
+	client.Publication // without the data
+	timeout            time.Duration
+	form               inputForm
+	json               bool
 }
 
 func runPublish(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor publish", "[FLAGS] ROOM [MESSAGE|-]", publishAbout)
+	fs := newClientFlags("parlor publish", "[FLAGS] ROOM [MESSAGE|-]", publishAbout, publishSynonyms...)
 	fs.Examples = publishExamples
 	var o publishOptions
 	var text, objects bool
-	server := serverFlags(fs, p, publishSynonyms...)
-	fs.StringVar(&o.kind, "kind", "", "`KIND`: kind of the room (default: the server's default kind)")
-	fs.StringVar(&o.event, "event", "", "`NAME`: name of the event (default: broadcast)")
-	fs.StringVar(&o.client, "client", "", "`ID`: send the message only to this client; the room does not keep it (default: all clients)")
-	fs.StringVar(&o.user, "user", "", "`USER`: send the message only to this user, the sub of a token; the room does not keep it (default: all users)")
-	fs.StringVar(&o.key, "key", "", "`KEY`: Idempotency-Key of the message; for messages from standard input, it is KEY-N with the number of the line (default: a random key for each message)")
+	fs.StringVar(&o.Kind, "kind", "", "`KIND`: kind of the room (default: the server's default kind)")
+	fs.StringVar(&o.Event, "event", "", "`NAME`: name of the event (default: broadcast)")
+	fs.StringVar(&o.Client, "client", "", "`ID`: send the message only to this client; the room does not keep it (default: all clients)")
+	fs.StringVar(&o.User, "user", "", "`USER`: send the message only to this user, the sub of a token; the room does not keep it (default: all users)")
+	fs.StringVar(&o.Key, "key", "", "`KEY`: Idempotency-Key of the message; for messages from standard input, it is KEY-N with the number of the line (default: a random key for each message)")
 	fs.DurationVar(&o.timeout, "timeout", 10*time.Second, "`DURATION`: how long to try to publish each message")
 	fs.BoolVar(&text, "text", false, "send each line as text, even if it looks like JSON")
 	fs.BoolVar(&objects, "json-lines", false, "accept only JSON objects, and refuse text")
 	fs.BoolVar(&o.json, "json", false, "print the server's answers instead of ids, one a line")
-	rest, err := fs.Parse(args, 1, maxArguments, p.stdout)
+	c, rest, err := fs.open(args, 1, maxArguments, p)
 	if err != nil {
 		return err
 	}
-	if o.room = rest[0]; o.room == "" {
+	if o.Room = rest[0]; o.Room == "" {
 		return cli.Usagef("ROOM must not be empty")
 	}
 	if len(rest) > 2 {
 		return cli.Usagef("MESSAGE is one argument: put a message of several words in quotes")
 	}
-	if !validKey(o.key) {
+	if !validKey(o.Key) {
 		return cli.Usagef("--key must be at most %d visible ASCII characters", actors.MaxKeyLen)
 	}
 	if o.timeout <= 0 {
@@ -90,16 +83,11 @@ func runPublish(ctx context.Context, args []string, p process) error {
 			return cli.Usagef("MESSAGE: %v", err)
 		}
 	}
-	c, err := server.open()
-	if err != nil {
-		return err
-	}
-	defer c.HTTP.CloseIdleConnections()
 	pub := &publisher{client: c, options: o, out: p.stdout, notes: p.stderr}
 	if body != nil {
-		return pub.publish(ctx, body, o.key)
+		return pub.publish(ctx, body, o.Key)
 	}
-	p.announceInput("messages for room " + printable(o.room) + ", one a line")
+	p.announceInput("messages for room " + printable(o.Room) + ", one a line")
 	return pub.publishAll(ctx, p)
 }
 
@@ -133,7 +121,7 @@ func (p *publisher) publishAll(ctx context.Context, from process) error {
 			continue
 		}
 		for _, m := range batch {
-			if err := p.publish(ctx, m.body, m.key(p.options.key)); err != nil {
+			if err := p.publish(ctx, m.body, m.key(p.options.Key)); err != nil {
 				return fmt.Errorf("line %d: %w", m.line, err)
 			}
 			sent++
@@ -180,12 +168,7 @@ func (p *publisher) checkFile(from process) error {
 
 // validKey reports whether a key is valid; "" means no key.
 func validKey(key string) bool {
-	for i := range len(key) {
-		if key[i] <= ' ' || key[i] > '~' {
-			return false
-		}
-	}
-	return len(key) <= actors.MaxKeyLen
+	return len(key) <= actors.MaxKeyLen && !strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 // publisher sends messages to one room.
@@ -212,10 +195,9 @@ func (p *publisher) publish(ctx context.Context, body []byte, key string) error 
 		waits = true
 		return nil
 	}
-	o := p.options
-	receipt, err := p.client.Send(within, client.Publication{
-		Room: o.room, Kind: o.kind, Event: o.event, Client: o.client, User: o.user, Key: key, Data: body,
-	})
+	m := p.options.Publication
+	m.Key, m.Data = key, body
+	receipt, err := p.client.Send(within, m)
 	if err != nil {
 		return p.failed(ctx, err)
 	}
@@ -245,17 +227,10 @@ func (p *publisher) failed(ctx context.Context, err error) error {
 // print prints the answer to a published message.
 func (p *publisher) print(receipt client.Receipt) error {
 	if p.options.json {
-		var line bytes.Buffer
-		if err := json.Compact(&line, receipt.Answer); err != nil {
-			return fmt.Errorf("answer of POST /broadcast: %w", err)
-		}
-		_, err := fmt.Fprintln(p.out, printable(line.String()))
+		_, err := fmt.Fprintln(p.out, jsonLine(receipt.Answer))
 		return err
 	}
-	text := printable(receipt.ID)
-	if text == "" {
-		text = "-" // a message to one client or user has no id
-	}
+	text := printable(orDash(receipt.ID)) // a message to one client or user has no id
 	if receipt.Duplicate {
 		fmt.Fprintf(p.notes, "parlor publish: %s was already published before\n", text)
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors/client"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
@@ -214,7 +215,7 @@ func publishOnce(ctx context.Context, t *testing.T, server string, timeout time.
 	}
 	defer c.HTTP.CloseIdleConnections()
 	var out, notes bytes.Buffer
-	p := &publisher{client: c, options: publishOptions{room: "r", timeout: timeout}, out: &out, notes: &notes}
+	p := &publisher{client: c, options: publishOptions{Publication: client.Publication{Room: "r"}, timeout: timeout}, out: &out, notes: &notes}
 	err = p.publish(ctx, []byte(`{}`), "")
 	return result{stdout: out.String(), stderr: notes.String()}, strings.Count(notes.String(), "trying again"), err
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
 
-const recoverAbout = `Restores a cluster after most of its nodes are lost for good, such as two of
+const recoverAbout = `Restores a cluster after most of its nodes are lost permanently, such as two of
 three or three of five. Stop the remaining nodes, and run this command on one of
 them. If there are others, make copies of their data with parlor backup --data,
 and pass these copies as BACKUP.
@@ -101,8 +101,8 @@ type loss struct {
 	left      []string // remaining nodes
 	lost      []string // lost nodes that had replicas
 	rooms     int      // number of rooms at this node
-	certain   float64  // fraction of rooms that lose nothing
-	forgotten float64  // fraction of rooms that are lost completely
+	intact    float64  // fraction of rooms that lose nothing
+	destroyed float64  // fraction of rooms that are lost completely
 }
 
 // assessLoss returns what would be lost.
@@ -148,18 +148,18 @@ const sampled = 20_000
 func (l *loss) estimate() {
 	var buf [cluster.MaxReplicas]*cluster.Member
 	for i := range sampled {
-		copies := l.view.Ring().ReplicaSet(buf[:0], actors.DefaultKind, strconv.Itoa(i), l.view.Replicas)
+		replicas := l.view.Ring().ReplicaSet(buf[:0], actors.DefaultKind, strconv.Itoa(i), l.view.Replicas)
 		gone := 0
-		for _, m := range copies {
+		for _, m := range replicas {
 			if slices.Contains(l.lost, m.Name) {
 				gone++
 			}
 		}
-		switch quorum := len(copies)/2 + 1; {
-		case gone == len(copies):
-			l.forgotten += 1. / sampled
+		switch quorum := len(replicas)/2 + 1; {
+		case gone == len(replicas):
+			l.destroyed += 1. / sampled
 		case gone < quorum:
-			l.certain += 1. / sampled
+			l.intact += 1. / sampled
 		}
 	}
 }
@@ -172,13 +172,13 @@ func (l loss) print(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "If the data of %s is lost:\n", strings.Join(l.lost, ", "))
-	if l.forgotten > 0 {
-		fmt.Fprintf(w, "- about %.0f %% of all rooms are lost, because all of their replicas were there;\n", 100*l.forgotten)
+	if l.destroyed > 0 {
+		fmt.Fprintf(w, "- about %.0f %% of all rooms are lost, because all of their replicas were there;\n", 100*l.destroyed)
 	} else {
 		fmt.Fprintln(w, "- no room is lost completely;")
 	}
-	if l.certain > 0 {
-		fmt.Fprintf(w, "- about %.0f %% of all rooms lose nothing, because most of their replicas remain;\n", 100*l.certain)
+	if l.intact > 0 {
+		fmt.Fprintf(w, "- about %.0f %% of all rooms lose nothing, because most of their replicas remain;\n", 100*l.intact)
 	}
 	fmt.Fprintln(w, "- the other rooms may lose the newest messages and changes, usually only those of the last\n"+
 		"  moments. Clients that have received such messages get the event reset.")

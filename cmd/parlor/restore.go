@@ -48,8 +48,10 @@ func runRestore(ctx context.Context, args []string, p process) error {
 		return err
 	}
 	draft, err := pebblestore.Restore(ctx, *data, storeConfig(p), sources[0].Reader)
-	if err != nil {
-		return restoreRefused(err, *data)
+	if errors.Is(err, pebblestore.ErrNotEmpty) {
+		return fmt.Errorf("%w: choose another directory with --data, or empty %s", err, *data)
+	} else if err != nil {
+		return err
 	}
 	for i, s := range sources[1:] {
 		dir := filepath.Join(draft.Folder(), strconv.Itoa(i+2))
@@ -81,14 +83,6 @@ func countOf(n int, word string) string {
 // howToStartCluster says how to start a cluster with one restored data directory.
 const howToStartCluster = "Start all nodes as before. The others need empty data directories, and copy the rooms.\n"
 
-// restoreRefused says what to do if the directory can't be used.
-func restoreRefused(err error, dir string) error {
-	if errors.Is(err, pebblestore.ErrNotEmpty) {
-		return fmt.Errorf("%w: choose another directory with --data, or empty %s", err, dir)
-	}
-	return err
-}
-
 // checkSources refuses backups of different clusters, and missing backups unless partial is set. It
 // returns a note about what may be missing.
 func checkSources(sources []source, partial bool) (note string, err error) {
@@ -108,13 +102,13 @@ func checkSources(sources []source, partial bool) (note string, err error) {
 	missing := slices.DeleteFunc(slices.Clone(c.Holders), func(name string) bool {
 		return slices.ContainsFunc(headers, func(h backup.Header) bool { return h.Node == name })
 	})
-	copies := min(c.Replicas, len(c.Holders))
-	tolerated := copies / 2 // most replicas have every message, so at least one of them is in a backup
+	replicas := min(c.Replicas, len(c.Holders))
+	tolerated := replicas / 2 // most replicas have every message, so at least one of them is in a backup
 	switch lacking := strings.Join(missing, ", "); {
-	case len(missing) >= copies && !partial:
+	case len(missing) >= replicas && !partial:
 		return "", cli.Usagef("some rooms were only on %s, and are missing in these backups: add a backup of %d of these nodes, or use --partial to restore the other rooms",
-			lacking, len(missing)-copies+1)
-	case len(missing) >= copies:
+			lacking, len(missing)-replicas+1)
+	case len(missing) >= replicas:
 		return "Rooms that were only on " + lacking + " are missing.\n", nil
 	case len(missing) > tolerated:
 		return "Messages from the moments before the backup may be missing, because there is no backup of\n" + lacking + ".\n", nil

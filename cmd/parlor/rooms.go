@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"slices"
 	"text/tabwriter"
 
 	"github.com/parlor-sse/parlor/actors"
-	"github.com/parlor-sse/parlor/actors/client"
-	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
 const roomsAbout = `Lists the rooms that are awake at a server. A room that is not used for some
@@ -18,16 +15,16 @@ time (--idle of parlor serve) sleeps: it keeps its messages, and wakes up when a
 client connects or publishes.`
 
 func runRooms(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor rooms", "[FLAGS]", roomsAbout)
+	fs := newClientFlags("parlor rooms", "[FLAGS]", roomsAbout)
 	fs.Examples = "parlor rooms\nparlor rooms --kind counter --json"
 	kind := fs.String("kind", "", "`KIND`: list only rooms of this kind (default: all)")
-	c, asLines, err := openToList(fs, "print each room as a line of JSON", args, p)
+	asLines := fs.Bool("json", false, "print each room as a line of JSON")
+	c, _, err := fs.open(args, 0, 0, p)
 	if err != nil {
 		return err
 	}
-	defer c.HTTP.CloseIdleConnections()
 	tw := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
-	if !asLines {
+	if !*asLines {
 		fmt.Fprintln(tw, "ROOM\tKIND\tNEWEST\tKEPT\tSTREAMS\tOWNER")
 	}
 	found := false
@@ -40,7 +37,7 @@ func runRooms(ctx context.Context, args []string, p process) error {
 			return nil
 		}
 		found = true
-		if asLines {
+		if *asLines {
 			_, err := fmt.Fprintln(p.stdout, printable(string(room)))
 			return err
 		}
@@ -55,35 +52,4 @@ func runRooms(ctx context.Context, args []string, p process) error {
 		fmt.Fprintln(p.stderr, "parlor rooms: no such room is awake; sleeping rooms keep their messages")
 	}
 	return tw.Flush()
-}
-
-// eachItem calls yield for each item of a list of the server, GET /rooms or GET /streams, until yield
-// returns an error. It requests all pages.
-func eachItem(ctx context.Context, c *client.Client, route string, query url.Values, yield func(json.RawMessage) error) error {
-	after := ""
-	query.Set("limit", "1000")
-	for {
-		var page struct {
-			Rooms   []json.RawMessage `json:"rooms"`
-			Streams []json.RawMessage `json:"streams"`
-			Next    string            `json:"next"`
-		}
-		if err := getJSON(ctx, c, route, query, &page); err != nil {
-			return err
-		}
-		for _, item := range slices.Concat(page.Rooms, page.Streams) {
-			if err := yield(item); err != nil {
-				return err
-			}
-		}
-		if page.Next == "" {
-			return nil
-		}
-		// Without this check, a wrong answer of the server could cause an endless loop.
-		if page.Next <= after {
-			return fmt.Errorf("answer of GET %s: the page after %q ends at %q", route, after, printable(page.Next))
-		}
-		after = page.Next
-		query.Set("after", after)
-	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -56,14 +57,13 @@ func runStream(ctx context.Context, args []string, p process) error {
 }
 
 func runStreamCreate(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor stream create", "[FLAGS] PATH",
+	fs := newClientFlags("parlor stream create", "[FLAGS] PATH",
 		"Creates a stream and prints the offset of its end. It does nothing if there is\nsuch a stream already, and fails if that has another type or lifetime.")
 	fs.Examples = "parlor stream create chat-42 --type application/json\nparlor stream create jobs/7 --type text/plain --ttl 7d"
-	server := serverFlags(fs, p)
 	contentType := fs.String("type", "", "`TYPE`: content type of the data (default: application/octet-stream)")
 	ttl := fs.Duration("ttl", 0, "`DURATION`: delete the stream when nobody has read or written it for so long; 0s for never")
 	expires := fs.String("expires", "", "`TIME`: delete the stream at this time, such as 2030-01-02T15:04:05Z (default: never)")
-	rest, err := fs.Parse(args, 1, 1, p.stdout)
+	s, _, err := fs.openStream(args, 1, p)
 	if err != nil {
 		return err
 	}
@@ -86,50 +86,43 @@ func runStreamCreate(ctx context.Context, args []string, p process) error {
 		}
 		header.Set("Stream-Expires-At", *expires)
 	}
-	return changeStream(ctx, server, rest[0], p, http.MethodPut, header)
+	return s.change(ctx, p.stdout, http.MethodPut, header)
 }
 
 func runStreamClose(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor stream close", "[FLAGS] PATH",
+	fs := newClientFlags("parlor stream close", "[FLAGS] PATH",
 		"Closes a stream and prints the offset of its end. Its data can still be read,\nand readers learn that no more will come. A closed stream stays closed.")
 	fs.Examples = "parlor stream close jobs/7"
-	server := serverFlags(fs, p)
-	rest, err := fs.Parse(args, 1, 1, p.stdout)
+	s, _, err := fs.openStream(args, 1, p)
 	if err != nil {
 		return err
 	}
-	return changeStream(ctx, server, rest[0], p, http.MethodPost, http.Header{durable.HeaderClosed: {"true"}})
+	return s.change(ctx, p.stdout, http.MethodPost, http.Header{durable.HeaderClosed: {"true"}})
 }
 
 func runStreamDelete(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor stream delete", "[FLAGS] PATH",
+	fs := newClientFlags("parlor stream delete", "[FLAGS] PATH",
 		"Deletes a stream with all its data. Forks of it keep what they have from it.")
 	fs.Examples = "parlor stream delete jobs/7"
-	server := serverFlags(fs, p)
-	rest, err := fs.Parse(args, 1, 1, p.stdout)
+	s, _, err := fs.openStream(args, 1, p)
 	if err != nil {
 		return err
 	}
-	return changeStream(ctx, server, rest[0], p, http.MethodDelete, nil)
+	return s.change(ctx, p.stdout, http.MethodDelete, nil)
 }
 
 // changeTimeout is how long to try to create, close or delete a stream.
 const changeTimeout = 10 * time.Second
 
-// changeStream sends a request without a body, and prints the offset in the answer, if there is one.
-func changeStream(ctx context.Context, server server, path string, p process, method string, header http.Header) error {
-	s, err := openStream(server, path, p)
-	if err != nil {
-		return err
-	}
-	defer s.client.HTTP.CloseIdleConnections()
+// change sends a request without a body, and prints the offset in the answer, if there is one.
+func (s *durableStream) change(ctx context.Context, w io.Writer, method string, header http.Header) error {
 	within, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	a, _, err := s.insist(within, method, nil, header, nil)
+	a, _, err := s.sendWithRetries(within, method, nil, header, nil)
 	if err != nil {
 		return err
 	}
-	return s.printEnd(p.stdout, a)
+	return a.printEnd(w)
 }
 
 // durableStream is a durable stream at a server.
@@ -140,16 +133,21 @@ type durableStream struct {
 	command string    // the program's name in them
 }
 
-func openStream(server server, path string, p process) (*durableStream, error) {
-	if path == "" {
-		return nil, cli.Usagef("PATH must not be empty")
-	}
-	c, err := server.open()
-	if err != nil {
-		return nil, err
-	}
+func newDurableStream(c *client.Client, path, command string, p process) *durableStream {
 	route := url.URL{Path: "/v1/stream/" + path}
-	return &durableStream{client: c, route: route.EscapedPath(), notes: p.stderr, command: "parlor stream"}, nil
+	return &durableStream{client: c, route: route.EscapedPath(), notes: p.stderr, command: command}
+}
+
+// openStream is open for a command whose first argument is the path of a durable stream.
+func (fs *clientFlags) openStream(args []string, most int, p process) (*durableStream, []string, error) {
+	c, rest, err := fs.open(args, 1, most, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	if rest[0] == "" {
+		return nil, nil, cli.Usagef("PATH must not be empty")
+	}
+	return newDurableStream(c, rest[0], "parlor stream", p), rest, nil
 }
 
 func (s *durableStream) note(format string, args ...any) {
@@ -166,7 +164,7 @@ type streamAnswer struct {
 func (a streamAnswer) next() string { return a.header.Get(durable.HeaderNext) }
 
 // printEnd prints the offset in an answer, if there is one.
-func (s *durableStream) printEnd(w io.Writer, a streamAnswer) error {
+func (a streamAnswer) printEnd(w io.Writer) error {
 	if a.next() == "" {
 		return nil
 	}
@@ -207,9 +205,9 @@ const (
 	maxStreamPause = 10 * time.Second
 )
 
-// insist sends a request until the server has accepted or refused it, or ctx ends. After an error,
-// lost reports whether the server may have accepted it nevertheless.
-func (s *durableStream) insist(ctx context.Context, method string, query url.Values, header http.Header, body []byte) (a streamAnswer, lost bool, err error) {
+// sendWithRetries sends a request until the server has accepted or refused it, or ctx ends. After an error,
+// unknown reports whether the server may have accepted it nevertheless.
+func (s *durableStream) sendWithRetries(ctx context.Context, method string, query url.Values, header http.Header, body []byte) (a streamAnswer, unknown bool, err error) {
 	for most := minStreamPause; ; most = min(2*most, maxStreamPause) {
 		within, cancel := context.WithTimeout(ctx, maxAttempt)
 		a, err = s.send(within, method, query, header, body)
@@ -224,18 +222,18 @@ func (s *durableStream) insist(ctx context.Context, method string, query url.Val
 		var refused *client.Error
 		if errors.As(err, &refused) {
 			pause = max(pause, refused.RetryAfter)
-			if lost && method == http.MethodDelete && (refused.Status == http.StatusNotFound || refused.Status == http.StatusGone) {
+			if unknown && method == http.MethodDelete && (refused.Status == http.StatusNotFound || refused.Status == http.StatusGone) {
 				return a, false, nil // an earlier attempt has deleted the stream
 			}
 		}
 		again := client.Temporary(err)
-		lost = lost || again && !notSent(err)
+		unknown = unknown || again && !notSent(err)
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("no answer in time")
 		}
 		err = plainError(s.client, err)
 		if !again || ctx.Err() != nil || errors.Is(err, errScheme) {
-			return a, lost, err
+			return a, unknown, err
 		}
 		if most == minStreamPause {
 			s.note("%v; trying again", err)
@@ -245,7 +243,7 @@ func (s *durableStream) insist(ctx context.Context, method string, query url.Val
 			if errors.Is(ctx.Err(), context.Canceled) {
 				err = ctx.Err()
 			}
-			return a, lost, err
+			return a, unknown, err
 		case <-time.After(pause):
 		}
 	}
@@ -259,4 +257,35 @@ func notSent(err error) bool {
 	}
 	var network *net.OpError
 	return errors.As(err, &network) && network.Op == "dial"
+}
+
+const streamListAbout = `Prints the paths of all streams of the cluster that begin with PREFIX, sorted, one
+a line. A stream that was created a moment ago may still be missing. A token
+needs the right to read all streams and all rooms.`
+
+func runStreamList(ctx context.Context, args []string, p process) error {
+	fs := newClientFlags("parlor stream list", "[FLAGS] [PREFIX]", streamListAbout)
+	fs.Examples = "parlor stream list\nparlor stream list jobs/"
+	c, rest, err := fs.open(args, 0, 1, p)
+	if err != nil {
+		return err
+	}
+	query := url.Values{}
+	if len(rest) > 0 {
+		query.Set("prefix", rest[0])
+	}
+	found := false
+	err = eachItem(ctx, c, "/streams", query, func(item json.RawMessage) error {
+		var stream struct{ Path string }
+		if err := json.Unmarshal(item, &stream); err != nil {
+			return fmt.Errorf("answer of GET /streams: %w", err)
+		}
+		found = true
+		_, err := fmt.Fprintln(p.stdout, printable(stream.Path))
+		return err
+	})
+	if err == nil && !found {
+		fmt.Fprintln(p.stderr, "parlor stream: there is no such stream")
+	}
+	return err
 }

@@ -28,13 +28,12 @@ If the connection breaks, the program tries again until --timeout. Each request
 has a number (Producer-Seq), so the server appends its data only once.`
 
 func runStreamAppend(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor stream append", "[FLAGS] PATH [DATA|-]", streamAppendAbout)
+	fs := newClientFlags("parlor stream append", "[FLAGS] PATH [DATA|-]", streamAppendAbout)
 	fs.Examples = `parlor stream append chat-42 '{"from":"ann","text":"Hello"}'
 make 2>&1 | parlor stream append jobs/7`
-	server := serverFlags(fs, p)
 	contentType := fs.String("type", "", "`TYPE`: content type of the stream (default: ask the server, for which a token needs the right to read)")
 	timeout := fs.Duration("timeout", 10*time.Second, "`DURATION`: how long to try to append each part")
-	rest, err := fs.Parse(args, 1, maxArguments, p.stdout)
+	s, rest, err := fs.openStream(args, maxArguments, p)
 	if err != nil {
 		return err
 	}
@@ -47,11 +46,6 @@ make 2>&1 | parlor stream append jobs/7`
 	if *timeout <= 0 {
 		return cli.Usagef("--timeout must be more than 0")
 	}
-	s, err := openStream(server, rest[0], p)
-	if err != nil {
-		return err
-	}
-	defer s.client.HTTP.CloseIdleConnections()
 	a := &appender{stream: s, timeout: *timeout, producer: rand.Text(), header: http.Header{"Content-Type": {*contentType}}}
 	if *contentType == "" {
 		if err := a.findType(ctx); err != nil {
@@ -67,7 +61,7 @@ make 2>&1 | parlor stream append jobs/7`
 	if err != nil {
 		return err
 	}
-	return s.printEnd(p.stdout, a.last)
+	return a.last.printEnd(p.stdout)
 }
 
 // appender appends to a stream as an idempotent producer.
@@ -85,7 +79,7 @@ type appender struct {
 func (a *appender) findType(ctx context.Context) error {
 	within, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	found, _, err := a.stream.insist(within, http.MethodGet, url.Values{"offset": {durable.Now}}, nil, nil)
+	found, _, err := a.stream.sendWithRetries(within, http.MethodGet, url.Values{"offset": {durable.Now}}, nil, nil)
 	if err != nil {
 		return err
 	}
@@ -101,7 +95,7 @@ func (a *appender) append(ctx context.Context, data []byte) error {
 	h.Set("Producer-Id", a.producer)
 	h.Set("Producer-Epoch", "0")
 	h.Set("Producer-Seq", strconv.Itoa(a.seq))
-	answer, lost, err := a.stream.insist(within, http.MethodPost, nil, h, data)
+	answer, unknown, err := a.stream.sendWithRetries(within, http.MethodPost, nil, h, data)
 	switch {
 	case err == nil:
 		a.seq++
@@ -110,7 +104,7 @@ func (a *appender) append(ctx context.Context, data []byte) error {
 	case errors.Is(err, context.Canceled):
 		err = errors.New("interrupted")
 	}
-	if lost {
+	if unknown {
 		return fmt.Errorf("%w; it is not known whether the data was appended", err)
 	}
 	return fmt.Errorf("%w; the data was not appended", err)
@@ -161,10 +155,10 @@ func (a *appender) appendAll(ctx context.Context, in io.Reader) error {
 	if asJSON {
 		unit = "values"
 	}
-	for p, given := <-parts, true; ; {
+	for p, pending := <-parts, true; ; {
 		var batch []byte
 		count := 0
-		for given && p.err == nil && (len(batch) == 0 || len(batch)+len(p.data) <= maxAppend) {
+		for pending && p.err == nil && (len(batch) == 0 || len(batch)+len(p.data) <= maxAppend) {
 			if asJSON && len(batch) > 0 {
 				batch = append(batch, ',')
 			}
@@ -173,7 +167,7 @@ func (a *appender) appendAll(ctx context.Context, in io.Reader) error {
 			select {
 			case p = <-parts:
 			default:
-				given = false
+				pending = false
 			}
 		}
 		if asJSON {
@@ -185,8 +179,8 @@ func (a *appender) appendAll(ctx context.Context, in io.Reader) error {
 			}
 			sent += count
 		}
-		if !given {
-			p, given = <-parts, true
+		if !pending {
+			p, pending = <-parts, true
 		}
 		switch {
 		case errors.Is(p.err, io.EOF) && sent == 0:

@@ -21,22 +21,16 @@ says on standard error at which offset it stopped. --offset continues there.
 parlor tail --stream PATH also waits for more data.`
 
 func runStreamRead(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor stream read", "[FLAGS] PATH", streamReadAbout)
+	fs := newClientFlags("parlor stream read", "[FLAGS] PATH", streamReadAbout, synonym{"--follow --f", "write parlor tail --stream PATH"})
 	fs.Examples = "parlor stream read jobs/7"
-	server := serverFlags(fs, p, synonym{"--follow --f", "write parlor tail --stream PATH"})
 	offset := fs.String("offset", durable.Start, "`OFFSET`: where to begin: an offset that a command has printed, -1 for the beginning, or now for the end")
-	rest, err := fs.Parse(args, 1, 1, p.stdout)
+	s, _, err := fs.openStream(args, 1, p)
 	if err != nil {
 		return err
 	}
 	if *offset == "" {
 		return cli.Usagef("--offset must not be empty")
 	}
-	s, err := openStream(server, rest[0], p)
-	if err != nil {
-		return err
-	}
-	defer s.client.HTTP.CloseIdleConnections()
 	return s.read(ctx, *offset, false, p.stdout)
 }
 
@@ -49,7 +43,7 @@ func (s *durableStream) read(ctx context.Context, begin string, follow bool, w i
 		query.Set("live", "long-poll")
 	}
 	for {
-		a, _, err := s.insist(ctx, http.MethodGet, query, nil, nil)
+		a, _, err := s.sendWithRetries(ctx, http.MethodGet, query, nil, nil)
 		if follow && errors.Is(err, context.Canceled) {
 			s.note("stopped at offset %s", printable(offset))
 			return nil

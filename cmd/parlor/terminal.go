@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,16 +22,13 @@ import (
 // printable escapes control characters and invalid bytes, so that published texts can't control the
 // terminal. JSON stays JSON with the same meaning, if it was valid UTF-8.
 func printable(text string) string {
-	safe := func(r rune, size int) bool {
-		return !unicode.IsControl(r) && !changesDirection(r) && (r != utf8.RuneError || size > 1)
-	}
 	var b strings.Builder
-	for i, n := 0, 0; i < len(text); i += n {
-		var r rune
-		if r, n = utf8.DecodeRuneInString(text[i:]); safe(r, n) {
-			b.WriteString(text[i : i+n])
-		} else {
+	for i, r := range text {
+		invalid := r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError))
+		if invalid || unicode.IsControl(r) || changesDirection(r) {
 			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
 		}
 	}
 	return b.String()
@@ -40,13 +39,22 @@ func changesDirection(r rune) bool {
 	return '\u202A' <= r && r <= '\u202E' || '\u2066' <= r && r <= '\u2069'
 }
 
-// jsonLine returns v as printable JSON without a line end. Encoding v must not fail.
-func jsonLine(v any) string {
-	var buf strings.Builder
+// encodeJSON returns v as JSON, without escapes for HTML. Encoding v must not fail.
+func encodeJSON(v any) []byte {
+	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
 	enc.SetEscapeHTML(false)
 	_ = enc.Encode(v)
-	return printable(strings.TrimSuffix(buf.String(), "\n"))
+	return bytes.TrimSpace(buf.Bytes())
+}
+
+// jsonLine returns v as printable JSON without a line end.
+func jsonLine(v any) string { return printable(string(encodeJSON(v))) }
+
+// isTerminal reports whether a reader or writer is a terminal.
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && f != nil && term.IsTerminal(int(f.Fd()))
 }
 
 const (
@@ -68,8 +76,8 @@ type progress struct {
 func newProgress(w io.Writer) *progress {
 	now := time.Now()
 	p := &progress{begun: now, shown: now}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		p.w = f
+	if isTerminal(w) {
+		p.w = w
 	}
 	return p
 }
@@ -141,7 +149,7 @@ func (p process) stdinFile() *os.File {
 
 // announceInput asks for input if standard input is a terminal.
 func (p process) announceInput(what string) {
-	if f := p.stdinFile(); f == nil || !term.IsTerminal(int(f.Fd())) {
+	if !isTerminal(p.stdinFile()) {
 		return
 	}
 	end := "Ctrl-D"
@@ -181,3 +189,14 @@ func (i interruptible) Read(p []byte) (int, error) {
 		return 0, errInterrupted
 	}
 }
+
+// asJSON returns data if it is JSON, else as a JSON string.
+func asJSON(data []byte) json.RawMessage {
+	if json.Valid(data) {
+		return data
+	}
+	text, _ := json.Marshal(string(data)) // encoding a string never fails
+	return text
+}
+
+func orDash(text string) string { return cmp.Or(text, "-") }
