@@ -77,7 +77,7 @@ STATICCHECK_VERSION := v0.7.0
 
 FAULTS ?= all
 
-faults: build ## hurt five real nodes and judge what became of it; FAULTS=ci or names, SEED=n
+faults: build ## cause faults in five real nodes and check the promises; FAULTS=ci or names, SEED=n
 	$(GO) run ./cmd/faults -parlor ./parlor -faults $(FAULTS) $(if $(SEED),-seed $(SEED)) $(FAULTFLAGS)
 
 SEEDS ?= 1000000
@@ -87,13 +87,13 @@ simulate: ## run the replication protocol through SEEDS schedules
 
 FUZZTIME ?= 10s
 
-fuzz: ## every fuzz target for FUZZTIME
+fuzz: ## run every fuzz target for FUZZTIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | sort | while read file; do \
 	  for f in $$(sed -nE 's/^func (Fuzz[[:alnum:]_]*)\(.*/\1/p' $$file); do \
 	    echo "$$file $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$(dirname $$file) </dev/null || exit 1; \
 	  done; done
 
-bench: ## measure Parlor beside what this machine allows; writes .bench/bench.json and .bench/bench.txt
+bench: ## compare Parlor with the simplest possible server; writes .bench/bench.json and .bench/bench.txt
 	@mkdir -p .bench
 	$(GO) build -pgo=$(PROFILE) -o .bench/parlor ./cmd/parlor
 	$(GO) run ./cmd/bench .bench/parlor --out .bench/bench.json $(BENCHFLAGS)
@@ -103,7 +103,7 @@ profile: build ## renew the profile that the compiler optimizes releases with, i
 	$(GO) run ./cmd/bench ./parlor --scenarios cluster,publish,fanout,flood,durable --streams 1000 --profiles .bench/profiles
 	$(GO) tool pprof -proto -output $(PROFILE) .bench/profiles/*.pprof
 
-bench-peers: ## the same, beside nginx with Nchan, if they are installed, three servers of NATS, and servers of Durable Streams
+bench-peers: ## the same, and compare with Nchan (if it is installed), NATS, and servers of Durable Streams
 	@$(MAKE) -s -k --no-print-directory $(NATS) $(DURABLE) $(DURABLE_NODE) || true
 	@PATH="$(CURDIR)/$(BIN):$$PATH" $(MAKE) --no-print-directory bench BENCHFLAGS="--peers $(BENCHFLAGS)"
 
