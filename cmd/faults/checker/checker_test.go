@@ -3,6 +3,7 @@ package checker_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -223,5 +224,19 @@ func TestCheckingAgain(t *testing.T) {
 	}
 	if !bytes.Contains(text, []byte(`"invariant":"I3"`)) {
 		t.Errorf("%s", text)
+	}
+}
+
+func TestNewStreamGetsTheWholeHistory(t *testing.T) {
+	for first, want := range map[string]int{"7-1": 0, "7-6": 1} {
+		h := &history.History{Run: history.Run{History: 200}}
+		for i := 1; i <= 15; i++ {
+			publish(h, i, fmt.Sprint("7-", i))
+		}
+		open(h, 1, 1, "n1", 200*second, "")
+		deliver(h, 1, 200*second, history.Message, first)
+		if got := checker.Check(h).Broken["I7"]; got != want {
+			t.Errorf("a stream that begins with %s breaks I7 %d times, want %d", first, got, want)
+		}
 	}
 }

@@ -27,7 +27,7 @@ const (
 	// I6: on a stream, each message directly follows the previous one, unless a gap was announced.
 	I6
 	// I7: a client that reconnects gets exactly the messages after the id that it sent. A client
-	// without an id gets the newest messages, at most ten.
+	// without an id gets all messages that the room keeps.
 	I7
 	// I8: a gap names exactly the missing messages, and the room no longer keeps any of them.
 	I8

@@ -146,9 +146,6 @@ func (c *checker) checkFrame(s *stream, f *history.Frame) {
 	}
 }
 
-// replayed is the maximum number of old messages that a new stream without an id receives.
-const replayed = 10
-
 // checkMessage checks that a message directly follows the previous one.
 func (c *checker) checkMessage(s *stream, r *reader, f *history.Frame, id persistence.Position) {
 	was := *r
@@ -172,14 +169,11 @@ func (c *checker) checkMessage(s *stream, r *reader, f *history.Frame, id persis
 	}
 }
 
-// checkReplay checks the first message of a stream that sent no id. It must be the oldest of the
-// room's newest ten messages. How many messages the room had at that moment is not known exactly,
+// checkReplay checks the first message of a stream that sent no id. It must be the oldest
+// message that the room keeps. How many messages the room had at that moment is not known exactly,
 // but there is a lower and an upper limit.
 func (c *checker) checkReplay(s *stream, f *history.Frame, first persistence.Position) {
-	n := uint64(replayed)
-	if keeps := c.h.Run.History; keeps > 0 {
-		n = min(n, uint64(keeps))
-	}
+	n := uint64(c.h.Run.History)
 	log := c.rooms[f.Room]
 	least, most := log.acked.at(s.open.Call), log.called.at(f.Time)
 	if first.Seq+n < least+1 || first.Seq > max(most, n)-n+1 {
