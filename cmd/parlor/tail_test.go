@@ -219,7 +219,7 @@ func TestTailOrder(t *testing.T) {
 		name     string
 		from     string
 		streams  []string
-		problems []string // parts of the complaints
+		problems []string // parts of the reported problems
 		printed  []string // beginnings of the lines
 	}{
 		{"in order", "", []string{message("7-1", "7-2", "9-3")}, nil, []string{"7-1", "7-2", "9-3"}},

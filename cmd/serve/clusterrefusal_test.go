@@ -75,12 +75,12 @@ func TestServeRefusesClusterSettings(t *testing.T) {
 		{"another node's certificate", keys(file("n2.pem"), file("n2-key.pem"), file("ca.pem")), nil, []string{"cluster-cert: "}},
 		{"another node's key", keys(file("n1.pem"), file("n2-key.pem"), file("ca.pem")), nil, []string{"cluster-key: "}},
 		{"a foreign authority", keys(file("n1.pem"), file("n1-key.pem"), filepath.Join(foreign, "ca.pem")), nil, []string{"cluster-cert: "}},
-		{"an authority that is none", keys(file("n1.pem"), file("n1-key.pem"), file("gossip.key")), nil, []string{"cluster-ca: "}},
+		{"an authority that is invalid", keys(file("n1.pem"), file("n1-key.pem"), file("gossip.key")), nil, []string{"cluster-ca: "}},
 		{"a certificate that is not there", keys("/no", file("n1-key.pem"), file("ca.pem")), nil, []string{"cluster-cert: "}},
 		{"a key for all to read", keys(file("n1.pem"), open, file("ca.pem")), nil, []string{"cluster-key: key in " + open + ": " + exposed}},
 		{"gossip keys that are not there", in("--gossip-key-file", "/no"), nil, []string{"gossip-key-file: "}},
 		{"gossip keys for all to read", in("--gossip-key-file", open), nil, []string{"gossip-key-file: read gossip keys: " + open + ": invalid gossip key file: " + exposed}},
-		{"gossip keys that are none", in("--gossip-key-file", file("ca-key.pem")), nil, []string{"gossip-key-file: "}},
+		{"gossip keys that are invalid", in("--gossip-key-file", file("ca-key.pem")), nil, []string{"gossip-key-file: "}},
 		{"a bad name and a certificate", keys(file("n1.pem"), file("n1-key.pem"), file("ca.pem"), "--node", "a b"), nil, []string{"node: "}},
 	})
 }

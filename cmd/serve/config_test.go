@@ -78,10 +78,10 @@ host = b.example, c.example
 		{"file by environment", nil, []string{"PARLOR_CONFIG=" + file}, 30},
 		{"environment", nil, []string{"PARLOR_HISTORY=20"}, 20},
 		{"environment over file", []string{"--config", file}, []string{"PARLOR_HISTORY=20"}, 20},
-		{"empty variable is none", []string{"--config", file}, []string{"PARLOR_HISTORY="}, 30},
+		{"empty variable is ignored", []string{"--config", file}, []string{"PARLOR_HISTORY="}, 30},
 		{"flag over both", []string{"--history", "40", "--config", file}, []string{"PARLOR_HISTORY=20"}, 40},
 		{"the last flag", []string{"--history=40", "-history=50"}, nil, 50},
-		{"a value that another hides is not judged", []string{"--history", "40"}, []string{"PARLOR_HISTORY=0"}, 40},
+		{"a value that another hides is not checked", []string{"--history", "40"}, []string{"PARLOR_HISTORY=0"}, 40},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			cfg, err := load(t, tc.args, tc.environ)

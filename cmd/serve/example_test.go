@@ -26,7 +26,7 @@ func Example() {
 					Body: []byte(now.Format(`{"time":"15:04:05"}`)),
 				})
 				if err != nil {
-					n.Logger().Warn("time not told", "err", err)
+					n.Logger().Warn("time not published", "err", err)
 				}
 			}
 		}

@@ -24,7 +24,7 @@ func stubborn() Program {
 		Started: func(ctx context.Context, _ *Node) error {
 			_, _ = os.Stdout.WriteString("started\n")
 			<-ctx.Done()
-			_, _ = os.Stdout.WriteString("told\n")
+			_, _ = os.Stdout.WriteString("signalled\n")
 			if stay {
 				select {}
 			}
@@ -37,7 +37,7 @@ func stubborn() Program {
 func TestMainProcess(t *testing.T) {
 	for name, tc := range map[string]struct {
 		args       []string
-		signals    []syscall.Signal // after "started", after "told"
+		signals    []syscall.Signal // after "started", after "signalled"
 		want       string           // how the process ends
 		stderr     string           // a part of it
 		background bool             // started as scripts do it with &: without SIGINT
@@ -61,7 +61,7 @@ func TestMainProcess(t *testing.T) {
 			cmd.Env = []string{asProgram + "=1"}
 			p := proctest.Start(t, cmd)
 			for i, s := range tc.signals {
-				p.Says([]string{"(started)\n", "(told)\n"}[i])
+				p.Says([]string{"(started)\n", "(signalled)\n"}[i])
 				p.Signal(s)
 			}
 			if got := p.Wait().String(); got != tc.want || !strings.Contains(p.Stderr.String(), tc.stderr) {

@@ -31,25 +31,25 @@ func untilEnd(ctx context.Context, _ *Node) error {
 
 // TestRunDrains runs a node from start to end, and gets its state through --ready-fd.
 func TestRunDrains(t *testing.T) {
-	told, tell, err := os.Pipe()
+	ready, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	fd, err := syscall.Dup(int(tell.Fd())) // the node closes it
+	fd, err := syscall.Dup(int(writer.Fd())) // the node closes it
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer told.Close()
-	_ = tell.Close()
+	defer ready.Close()
+	_ = writer.Close()
 	r := start(t, Program{Started: untilEnd}, "--ready-fd", strconv.Itoa(fd))
 	line := make([]byte, 1<<10)
-	n, err := told.Read(line)
+	n, err := ready.Read(line)
 	if err != nil {
 		t.Fatal(err)
 	}
 	public, admin, ok := strings.Cut(strings.TrimPrefix(strings.TrimSuffix(string(line[:n]), "\n"), "listen="), " admin=")
 	if !ok || public != r.node.Addr().String() {
-		t.Fatalf("told %q of %s", line[:n], r.node.Addr())
+		t.Fatalf("reported %q for %s", line[:n], r.node.Addr())
 	}
 	if status, _ := r.do(http.MethodGet, public, "/ready", ""); status != http.StatusOK {
 		t.Errorf("ready: %d", status)
@@ -72,15 +72,15 @@ func TestRunDrains(t *testing.T) {
 func TestRunEndsWithWork(t *testing.T) {
 	for name, tc := range map[string]struct {
 		started func(context.Context, *Node) error
-		signal  bool // whether the node is told to end, or has to end by itself
+		signal  bool // whether the node is asked to end, or has to end by itself
 		want    error
 	}{
-		"at once, well":              {func(context.Context, *Node) error { return nil }, true, nil},
-		"when told":                  {untilEnd, true, nil},
-		"when told, with the cause":  {func(ctx context.Context, _ *Node) error { <-ctx.Done(); return context.Cause(ctx) }, true, nil},
-		"when told, with an error":   {func(ctx context.Context, _ *Node) error { <-ctx.Done(); return errBroken }, true, errBroken},
-		"by itself, with an error":   {func(context.Context, *Node) error { return errBroken }, false, errBroken},
-		"by itself, as if cancelled": {func(context.Context, *Node) error { return context.Canceled }, false, context.Canceled},
+		"at once, well":               {func(context.Context, *Node) error { return nil }, true, nil},
+		"on a signal":                 {untilEnd, true, nil},
+		"on a signal, with the cause": {func(ctx context.Context, _ *Node) error { <-ctx.Done(); return context.Cause(ctx) }, true, nil},
+		"on a signal, with an error":  {func(ctx context.Context, _ *Node) error { <-ctx.Done(); return errBroken }, true, errBroken},
+		"by itself, with an error":    {func(context.Context, *Node) error { return errBroken }, false, errBroken},
+		"by itself, as if cancelled":  {func(context.Context, *Node) error { return context.Canceled }, false, context.Canceled},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := start(t, Program{Name: "counter", Started: tc.started})
@@ -124,9 +124,9 @@ func TestRunEndsWithItsServers(t *testing.T) {
 		"admin":  func(n *Node) error { return n.admin[0].Close() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			told := make(chan struct{})
+			ended := make(chan struct{})
 			r := start(t, Program{Started: func(ctx context.Context, n *Node) error {
-				defer close(told)
+				defer close(ended)
 				return untilEnd(ctx, n)
 			}})
 			if err := listener(r.node); err != nil {
@@ -134,7 +134,7 @@ func TestRunEndsWithItsServers(t *testing.T) {
 			}
 			got := r.wait()
 			select {
-			case <-told:
+			case <-ended:
 			default:
 				t.Error("the program's own work outlives the node")
 			}

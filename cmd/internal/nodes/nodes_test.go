@@ -96,7 +96,7 @@ func TestSettled(t *testing.T) {
 		"another ring":      func(r *actors.RingInfo) { r.Version = 3 },
 		"one missing":       func(r *actors.RingInfo) { r.Members = r.Members[:1] },
 		"a learner":         func(r *actors.RingInfo) { r.Members[1].State = "learner" },
-		"a stranger":        func(r *actors.RingInfo) { r.Members[1].Name = "n3" },
+		"an unknown member": func(r *actors.RingInfo) { r.Members[1].Name = "n3" },
 		"two rings in use":  func(r *actors.RingInfo) { r.Rings = 2 },
 		"no leader":         func(r *actors.RingInfo) { r.Leader = "" },
 		"to be handed over": func(r *actors.RingInfo) { r.Handover.Done = false },
