@@ -24,7 +24,9 @@ import (
 // whatever its kind. Its address must be reachable for operators only, because it asks nobody for a
 // token, except for a backup.
 type Admin struct {
-	http *http.Server
+	server *Server
+	mux    *http.ServeMux
+	http   *http.Server
 }
 
 // NewAdmin returns the admin server of s, with the metrics of g; nil leaves out /metrics. It starts
@@ -35,22 +37,15 @@ type Admin struct {
 // answer has CORS headers.
 func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
-		writeAdmin(w, http.StatusOK, s.healthJSON())
-	})
-	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) {
-		if r, refused := s.unready(); refused {
-			writeAdmin(w, r.status, r.json())
-			return
-		}
-		writeAdmin(w, http.StatusOK, s.readyJSON())
-	})
+	a := &Admin{server: s, mux: mux}
+	mux.HandleFunc("GET /health", adminJSON(func(*http.Request) ([]byte, error) { return s.status.health(), nil }))
+	mux.HandleFunc("GET /ready", adminJSON(func(*http.Request) ([]byte, error) { return s.status.ready() }))
 	if g != nil {
 		mux.Handle("GET /metrics", promhttp.HandlerFor(g, promhttp.HandlerOpts{}))
 	}
-	mux.HandleFunc("GET /rooms/{room}", checkQuery(roomParams, s.adminRoom))
+	mux.HandleFunc("GET /rooms/{room}", checkQuery(roomParams, adminJSON(a.room)))
 	stopping, stop := context.WithCancel(context.Background())
-	mux.HandleFunc("GET /backup", checkQuery("", s.adminBackup(stopping)))
+	mux.HandleFunc("GET /backup", checkQuery("", a.backup(stopping)))
 	mux.HandleFunc("GET /debug/pprof/", checkQuery(profileParams, pprof.Index))
 	mux.Handle("GET /debug/pprof", http.RedirectHandler("/debug/pprof/", http.StatusPermanentRedirect))
 	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
@@ -58,13 +53,13 @@ func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("POST /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", checkQuery(profileParams, pprof.Trace))
-	a := &Admin{http: &http.Server{
-		Handler:           adminHosts(s.hosts, onePath(s.orNotFound(mux))),
+	a.http = &http.Server{
+		Handler:           http.HandlerFunc(a.serve),
 		ReadHeaderTimeout: s.cfg.HeadTimeout,
 		IdleTimeout:       s.cfg.IdleTimeout,
 		MaxHeaderBytes:    s.cfg.MaxHead,
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
-	}}
+	}
 	a.http.RegisterOnShutdown(stop)
 	return a
 }
@@ -87,43 +82,37 @@ func (a *Admin) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// adminHosts protects against DNS rebinding: a web page whose host name points to this address
-// cannot read the answers.
-func adminHosts(allowed hosts, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		probe := r.URL.Path == "/health" || r.URL.Path == "/ready"
-		if !probe && !allowed.allows(r.Host) && !isLocalName(r.Host) {
-			writeAdmin(w, errHost.status, errHost.json())
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+// serve checks the host and the path of a request, and passes it to the ServeMux.
+func (a *Admin) serve(w http.ResponseWriter, r *http.Request) {
+	path, clean := r.URL.Path, urlpath.Clean(r.URL.Path)
+	get := r.Clone(r.Context())
+	get.Method = http.MethodGet // the mux itself refuses a wrong method for a known path
+	switch _, pattern := a.mux.Handler(get); {
+	case path != "/health" && path != "/ready" && !a.server.hosts.allows(r.Host) && !isLocalName(r.Host):
+		// DNS rebinding: a web page whose host name points to this address must not read the answers.
+		refuseAdmin(w, errHost)
+	case path != clean && path != strings.TrimSuffix(clean, "/")+"/":
+		// The mux would redirect and repeat the query, which may contain a secret.
+		refuseAdmin(w, errNotFound)
+	case pattern == "":
+		// People easily mistake this address for the public one.
+		refuseAdmin(w, errNotFound.withMessage("This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup and /debug/pprof/. "+
+			"Everything else is at "+a.server.address()+"."))
+	default:
+		a.mux.ServeHTTP(w, r)
+	}
 }
 
-// onePath refuses paths that a ServeMux would clean and redirect. The redirect would repeat the
-// query, which may contain a secret.
-func onePath(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		clean := urlpath.Clean(r.URL.Path)
-		if r.URL.Path != clean && r.URL.Path != strings.TrimSuffix(clean, "/")+"/" {
-			writeAdmin(w, errNotFound.status, errNotFound.json())
+// adminJSON returns a handler that answers with the result of a function.
+func adminJSON(answer func(*http.Request) ([]byte, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, err := answer(r)
+		if err != nil {
+			refuseAdmin(w, err)
 			return
 		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// orNotFound answers with a hint where the ServeMux has no route for the path.
-func (s *Server) orNotFound(mux *http.ServeMux) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		get := r.Clone(r.Context())
-		get.Method = http.MethodGet // the mux itself refuses a wrong method for a known path
-		if _, pattern := mux.Handler(get); pattern == "" {
-			s.adminNotFound(w, r)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	})
+		writeAdmin(w, http.StatusOK, body)
+	}
 }
 
 // isLocalName reports whether a Host is an IP address or localhost. DNS cannot point either of them
@@ -170,20 +159,12 @@ func checkQuery(names string, next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// adminRoom describes a room. Unlike the public routes it also shows rooms of kinds that clients
-// cannot reach.
-func (s *Server) adminRoom(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), s.cfg.Patience)
+// room describes a room. Unlike the public routes it also shows rooms of kinds that clients cannot
+// reach.
+func (a *Admin) room(r *http.Request) ([]byte, error) {
+	rooms := a.server.rooms
+	ctx, cancel := context.WithTimeout(r.Context(), rooms.timeout)
 	defer cancel()
-	body, err := s.describe(ctx, r)
-	if err != nil {
-		refuseAdmin(w, err)
-		return
-	}
-	writeAdmin(w, http.StatusOK, body)
-}
-
-func (s *Server) describe(ctx context.Context, r *http.Request) ([]byte, error) {
 	q, err := parseQuery([]byte(r.URL.RawQuery))
 	if err != nil {
 		return nil, err
@@ -196,32 +177,14 @@ func (s *Server) describe(ctx context.Context, r *http.Request) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if room, err = s.resolveRoom(ctx, room); err != nil {
+	if room, err = rooms.resolve(ctx, room); err != nil {
 		return nil, err
 	}
-	info, err := s.rooms.Info(ctx, room)
+	info, err := rooms.Info(ctx, room)
 	if err != nil {
 		return nil, err
 	}
 	return json.Marshal(info)
-}
-
-// adminNotFound answers a path that the admin address does not have. People easily mistake it for
-// the public address, so the answer names that one.
-func (s *Server) adminNotFound(w http.ResponseWriter, _ *http.Request) {
-	r := errNotFound
-	r.message = "This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup and /debug/pprof/. Everything else is at " + s.address() + "."
-	writeAdmin(w, r.status, r.json())
-}
-
-// address returns the address where the server listens, for a message.
-func (s *Server) address() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.listeners) == 0 {
-		return "the address of --listen"
-	}
-	return s.listeners[0].Addr().String()
 }
 
 func refuseAdmin(w http.ResponseWriter, err error) {
@@ -241,13 +204,14 @@ var (
 	errBackupRunning = refusal{status: 503, code: "backup_running", message: "Another backup is running. Try again when it has ended.", retryAfter: 60}
 )
 
-// adminBackup answers with a backup of all rooms, written by Config.Backup, until the admin server
+// backup answers with a backup of all rooms, written by Config.Backup, until the admin server
 // shuts down. It is the only answer here that contains messages. So if the server verifies tokens,
 // the client needs one that grants everything.
-func (s *Server) adminBackup(stopping context.Context) http.HandlerFunc {
+func (a *Admin) backup(stopping context.Context) http.HandlerFunc {
+	s := a.server
 	var running sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.authorizeAdmin(r, Everything); err != nil {
+		if err := s.auth.authorizeAdmin(r); err != nil {
 			refuseAdmin(w, err)
 			return
 		}
@@ -289,26 +253,4 @@ func (w deadlineWriter) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	return w.Writer.Write(b)
-}
-
-// authorizeAdmin checks a request to the admin address as a route of the public address with that
-// Right would.
-func (s *Server) authorizeAdmin(r *http.Request, needs Right) error {
-	if s.cfg.Auth == nil {
-		return nil
-	}
-	rq := &request{needs: needs}
-	for _, value := range r.Header.Values("Authorization") {
-		if isOtherScheme([]byte(value)) {
-			continue
-		}
-		token, err := bearer([]byte(value))
-		if err != nil {
-			return err
-		}
-		if rq.claims, err = s.cfg.Auth.Verify(token, time.Now()); err != nil {
-			return err
-		}
-	}
-	return s.authorizeRoute(rq)
 }

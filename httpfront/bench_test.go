@@ -11,35 +11,42 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// stillRooms answers and does nothing else.
+// stubRooms answers and does nothing else.
 type (
-	anyRooms   = Rooms
-	stillRooms struct{ anyRooms }
+	anyRooms  = Rooms
+	stubRooms struct{ anyRooms }
 )
 
-func (stillRooms) HasKind(string) bool   { return true }
-func (stillRooms) Reachable(string) bool { return true }
+func (stubRooms) HasKind(string) bool   { return true }
+func (stubRooms) Reachable(string) bool { return true }
 
-func (stillRooms) Publish(_ context.Context, p actors.Publication) (actors.Receipt, error) {
+func (stubRooms) Publish(_ context.Context, p actors.Publication) (actors.Receipt, error) {
 	return actors.Receipt{ID: persistence.Position{Epoch: 7, Seq: 42}, Data: p.Body, Durability: "fsync", Copies: 1, Of: 1}, nil
 }
 
-func (stillRooms) Subscribe(_ context.Context, r actors.SubscribeRequest) (Stream, error) {
+func (stubRooms) Subscribe(_ context.Context, r actors.SubscribeRequest) (Stream, error) {
 	r.Closed()
-	return stillStream{}, nil
+	return stubStream{}, nil
 }
 
-type stillStream struct{}
+type stubStream struct{}
 
-func (stillStream) Attach(net.Conn, []byte) {}
-func (stillStream) Cancel()                 {}
+func (stubStream) Attach(net.Conn, []byte) {}
+func (stubStream) Cancel()                 {}
+
+// newStubServer returns a server with all kinds of rooms.
+func newStubServer(t testing.TB) *Server {
+	t.Helper()
+	srv, err := New(Default(), stubRooms{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return srv
+}
 
 // BenchmarkServe measures a request from fasthttp to the rooms.
 func BenchmarkServe(b *testing.B) {
-	srv, err := New(Default(), stillRooms{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	srv := newStubServer(b)
 	for name, request := range map[string]func(*fasthttp.Request){
 		"connect": func(r *fasthttp.Request) {
 			r.SetRequestURI("/connect?room=my-room&client=me")

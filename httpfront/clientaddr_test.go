@@ -10,7 +10,7 @@ import (
 
 // TestClient checks which address a request counts for.
 func TestClient(t *testing.T) {
-	s := &Server{cfg: Config{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}}}
+	proxies := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	for name, tc := range map[string]struct {
 		peer      string
 		forwarded []string
@@ -44,13 +44,13 @@ func TestClient(t *testing.T) {
 		for _, line := range tc.forwarded {
 			ctx.Request.Header.Add(fasthttp.HeaderXForwardedFor, line)
 		}
-		if got := s.client(&request{ctx: &ctx}).String(); got != tc.want {
+		if got := clientAddr(&ctx, proxies).String(); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}
 	var ctx fasthttp.RequestCtx
 	ctx.Init(&fasthttp.Request{}, &net.UnixAddr{}, nil)
-	if got := s.client(&request{ctx: &ctx}); got.IsValid() {
+	if got := clientAddr(&ctx, proxies); got.IsValid() {
 		t.Errorf("a unix socket: %s", got)
 	}
 }

@@ -44,8 +44,13 @@ type Config struct {
 	MaxHead int // bytes of the request line and headers; each connection that sends a request needs a buffer of this size
 	MaxBody int // bytes of a publish's body; rooms accept at most 64 KiB
 
-	// Patience is the timeout of a request to a room: how long a publish waits for its
+	// RoomTimeout is the timeout of a request to a room: how long a publish waits for its
 	// commit. If there is no result by then, the answer says that the outcome is unknown.
+	RoomTimeout time.Duration
+	// Patience is an earlier name of RoomTimeout. It is used if it was changed from its default,
+	// or if RoomTimeout is zero.
+	//
+	// Deprecated: use RoomTimeout.
 	Patience time.Duration
 
 	// A client whose stream can't be opened at the moment is told to try again after a
@@ -135,13 +140,24 @@ func Default() Config {
 		WriteTimeout:    10 * time.Second,
 		MaxHead:         32 << 10,
 		MaxBody:         64 << 10,
-		Patience:        10 * time.Second,
+		RoomTimeout:     defaultRoomTimeout,
+		Patience:        defaultRoomTimeout,
 		RetryMin:        time.Second,
 		RetryMax:        5 * time.Second,
 		MaxStreamsPerIP: 1000,
 
 		MaxStreamsPerToken: 100,
 	}
+}
+
+const defaultRoomTimeout = 10 * time.Second
+
+// roomTimeout returns RoomTimeout, or the value that a program has set under its earlier name.
+func (c Config) roomTimeout() time.Duration {
+	if c.RoomTimeout == 0 || c.Patience != 0 && c.Patience != defaultRoomTimeout {
+		return c.Patience
+	}
+	return c.RoomTimeout
 }
 
 // Validate returns all mistakes in the configuration, joined, or nil.
@@ -158,7 +174,7 @@ func (c Config) Validate() error {
 	positive("WriteTimeout", c.WriteTimeout > 0)
 	positive("MaxHead", c.MaxHead > 0)
 	positive("MaxBody", c.MaxBody > 0)
-	positive("Patience", c.Patience > 0)
+	positive("RoomTimeout", c.roomTimeout() > 0)
 	positive("MaxStreamsPerIP", c.MaxStreamsPerIP > 0)
 	positive("MaxStreamsPerToken", c.MaxStreamsPerToken > 0)
 	bad = append(bad, c.checkBounds()...)

@@ -122,12 +122,12 @@ func TestLastingRefusal(t *testing.T) {
 	}
 }
 
-func TestSubscribePatience(t *testing.T) {
+func TestSubscribeTimeout(t *testing.T) {
 	rooms := &fakeRooms{subscribe: func(ctx context.Context, _ actors.SubscribeRequest) (httpfront.Stream, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}}
-	_, addr := start(t, rooms, func(c *httpfront.Config) { c.Patience = 10 * time.Millisecond })
+	_, addr := start(t, rooms, func(c *httpfront.Config) { c.RoomTimeout = 10 * time.Millisecond })
 	if r := roundTrip(t, addr, get("/connect", "")); r.status != 200 || !strings.HasPrefix(string(r.body), "retry: ") {
 		t.Errorf("got %d %s", r.status, r.body)
 	}

@@ -2,7 +2,6 @@ package httpfront
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"strings"
 
@@ -38,11 +37,6 @@ func newCORS(origins []string) cors {
 		}
 	}
 	return c
-}
-
-// listed returns the allowed origins that are not patterns, sorted.
-func (c cors) listed() []string {
-	return slices.Sorted(maps.Keys(c.origins))
 }
 
 // match returns the origin if the list allows it, else "".

@@ -11,6 +11,14 @@
 // With Config.Auth the package verifies the client's token and checks what it grants.
 // Rooms and programs get the claims or the user's name, and never the token.
 //
-// Only this folder uses package fasthttp. Some requests that fasthttp accepts are ambiguous
-// or malformed; guard.go refuses them.
+// # The way of a request
+//
+//  1. request.go: Server.serve refuses malformed and ambiguous requests, finds the route, calls its
+//     handler, and answers errors.
+//  2. access.go: the authorizer verifies the token, and later says whether it grants the room.
+//  3. The handler, which routes.go names: publish.go for POST /broadcast, connect.go for GET /connect.
+//  4. rooms.go: the roomClient resolves the room and calls Rooms.
+//
+// Handlers are methods of small types, such as roomAPI and streamAPI, which hold only the parts that
+// they use. Only this folder uses package fasthttp.
 package httpfront

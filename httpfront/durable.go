@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
@@ -20,38 +19,14 @@ import (
 // Durable Streams are at paths below this one. A room keeps each of them: see package durable.
 const durablePath = "/v1/stream/"
 
-// hasDurable reports whether the server has Durable Streams: the program has such rooms, and no
-// routes of its own at their paths.
-func (s *Server) hasDurable() bool {
-	taken := func(r Route) bool { return strings.HasPrefix(r.Pattern, strings.TrimSuffix(durablePath, "/")) }
-	return s.rooms.HasKind(durable.KindName) && !slices.ContainsFunc(s.cfg.Routes, taken)
-}
-
-// durableAPI answers the requests about Durable Streams. Tokens, limits and errors are those of its
-// server.
+// durableAPI answers the requests about Durable Streams.
 type durableAPI struct {
-	server *Server
-	feeds  feeds // of the streams that clients follow
-}
-
-// routes returns the routes of the protocol, and the list of streams.
-func (d *durableAPI) routes() []route {
-	routes := d.listRoutes()
-	about := "Durable Streams: append with POST, and read from any offset"
-	for _, method := range []string{
-		fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete,
-	} {
-		r := route{
-			method: method, pattern: durablePath + "{path...}", handle: d.pass, about: about,
-			answers: typeAny, maxBody: actors.MaxBody, customCode: true,
-		}
-		if method == fasthttp.MethodGet {
-			r.handle, r.answers = d.read, typeStream // or the data itself
-		}
-		routes = append(routes, r)
-		about = ""
-	}
-	return routes
+	rooms   *roomClient
+	auth    *authorizer
+	limits  *limits
+	streams *streamAPI
+	metrics *metrics
+	feeds   feeds // of the streams that clients follow
 }
 
 // Headers of all answers about streams.
@@ -64,19 +39,19 @@ const (
 const exposedDurable = "ETag, Stream-Next-Offset, Stream-Up-To-Date, Stream-Closed, Stream-Cursor, Stream-TTL, Stream-Expires-At, " +
 	"Producer-Epoch, Producer-Seq, Producer-Expected-Seq, Producer-Received-Seq"
 
-// begin sets the headers that every answer about a stream has.
-func (d *durableAPI) begin(h *fasthttp.ResponseHeader) {
+// setCommonHeaders sets the headers that every answer about a stream has.
+func (d *durableAPI) setCommonHeaders(h *fasthttp.ResponseHeader) {
 	h.Set(headerResourcePolicy, crossOrigin)
 	// Clients choose the content type. A stream of HTML must not run as a page of this origin.
 	h.Set(fasthttp.HeaderContentSecurityPolicy, "sandbox")
-	if d.server.cors.origins != nil {
+	if string(h.Peek(fasthttp.HeaderAccessControlExposeHeaders)) != anyHeader {
 		h.Set(fasthttp.HeaderAccessControlExposeHeaders, exposedHeaders+", "+exposedDurable)
 	}
 }
 
-// pass passes a request that reads no data on to the room of its stream.
-func (d *durableAPI) pass(rq *request) error {
-	d.begin(&rq.ctx.Response.Header)
+// forward passes a request that reads no data on to the room of its stream.
+func (d *durableAPI) forward(rq *request) error {
+	d.setCommonHeaders(&rq.ctx.Response.Header)
 	want := accessPublish
 	if rq.ctx.IsHead() {
 		want = accessSubscribe
@@ -86,10 +61,10 @@ func (d *durableAPI) pass(rq *request) error {
 		return err
 	}
 	if want == accessPublish {
-		if err := d.server.limitSender(rq); err != nil {
+		if err := d.limits.limitSender(rq); err != nil {
 			return err
 		}
-		if err := d.server.limitRoom(room); err != nil {
+		if err := d.limits.limitRoom(room); err != nil {
 			return err
 		}
 	}
@@ -108,12 +83,13 @@ func (d *durableAPI) pass(rq *request) error {
 		}
 		c.Header.Set(durable.HeaderForkedRoom, source.Name)
 	}
-	reply, err := d.call(d.server.ctx, c)
+	reply, err := d.call(d.rooms.ctx, c)
 	if err != nil {
 		return err
 	}
 	if want == accessPublish && len(c.Body) > 0 && reply.Status < 300 {
-		d.server.metrics.appendedTo(len(c.Body))
+		d.metrics.appends.Inc()
+		d.metrics.appended.Add(float64(len(c.Body)))
 	}
 	if reply.Status == http.StatusCreated {
 		location := url.URL{Path: durablePath + path}
@@ -134,12 +110,11 @@ func (rq *request) origin() string {
 // roomOf returns the path of the request's stream and its room, if the client has this access to
 // it.
 func (d *durableAPI) roomOf(rq *request, want access) (string, persistence.RoomKey, error) {
-	path, ok := unescape(string(rq.value("path")), false)
-	if !ok || !isDurablePath(path) {
+	path := rq.pathValue("path")
+	if !isDurablePath(path) {
 		return "", persistence.RoomKey{}, errNotFound
 	}
-	room, err := d.server.authorizeDurable(rq, want, path)
-	return path, room, err
+	return path, durable.StreamRoom(path), d.auth.authorizeDurable(rq, want, path)
 }
 
 // isDurablePath reports whether there can be a stream at a path. Some paths belong to the protocol, and the
@@ -148,14 +123,17 @@ func isDurablePath(path string) bool {
 	return path != "" && !strings.Contains(path, "\x00") && !durable.Reserved(path)
 }
 
-// authorizeDurable returns the room of the stream at a path, if the client has this access to it.
-// Tokens grant streams by their paths.
-func (s *Server) authorizeDurable(rq *request, want access, path string) (persistence.RoomKey, error) {
-	if s.cfg.Auth != nil && !s.grants(rq.claims, want, persistence.RoomKey{Kind: durable.KindName, Name: path}) {
-		return persistence.RoomKey{}, accessRefused(rq.claims)
+// authorizeDurable checks that the client has this access to the durable stream at a path. Tokens
+// grant streams by their paths.
+func (az *authorizer) authorizeDurable(rq *request, want access, path string) error {
+	if !az.grants(rq.claims, want, persistence.RoomKey{Kind: durable.KindName, Name: path}) {
+		return accessRefused(rq.claims)
 	}
-	return durable.StreamRoom(path), nil
+	return nil
 }
+
+// anyPath is no valid path. Only a grant that ends with * matches it.
+const anyPath = "\x00"
 
 // forkSource returns the room of the stream that a fork continues. The client has to be allowed
 // to read it.
@@ -164,16 +142,17 @@ func (d *durableAPI) forkSource(rq *request, from string) (persistence.RoomKey, 
 	if err != nil || !strings.HasPrefix(u.Path, durablePath) || u.Path == durablePath {
 		return persistence.RoomKey{}, errForkSource
 	}
-	return d.server.authorizeDurable(rq, accessSubscribe, strings.TrimPrefix(u.Path, durablePath))
+	path := strings.TrimPrefix(u.Path, durablePath)
+	return durable.StreamRoom(path), d.auth.authorizeDurable(rq, accessSubscribe, path)
 }
 
 var errForkSource = refusal{status: 400, code: "invalid_header", message: "Stream-Forked-From is the path of a stream on this server, such as " + durablePath + "chat."}
 
 // call sends a request to a stream.
 func (d *durableAPI) call(ctx context.Context, c actors.Call) (actors.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, d.server.cfg.Patience+d.server.callLimit(c.Room.Kind))
+	ctx, cancel := context.WithTimeout(ctx, d.rooms.timeout+d.rooms.callLimit(c.Room.Kind))
 	defer cancel()
-	reply, err := d.server.rooms.Call(ctx, c)
+	reply, err := d.rooms.Call(ctx, c)
 	reads := c.Method == http.MethodGet || c.Method == http.MethodHead
 	switch {
 	case err == nil:
@@ -186,7 +165,7 @@ func (d *durableAPI) call(ctx context.Context, c actors.Call) (actors.Reply, err
 
 // readPiece reads a stream from an offset on.
 func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
-	return readInMemory(d.server.cfg.Guard, func() (durable.Piece, int, error) {
+	return readInMemory(d.limits.guard, func() (durable.Piece, int, error) {
 		p, err := durable.Read(ctx, d.call, room, offset)
 		return p, len(p.Data), err
 	})
@@ -195,13 +174,13 @@ func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, of
 // read answers GET: with the data that there is, or also with what comes.
 func (d *durableAPI) read(rq *request) error {
 	h := &rq.ctx.Response.Header
-	d.begin(h)
+	d.setCommonHeaders(h)
 	offset, live, err := durableQuery(rq)
 	if err != nil {
 		return err
 	}
-	if err := d.server.redeem(rq); err != nil && live == liveSSE {
-		return d.server.refuseStream(rq, d.server.durableHeadKey(rq), err)
+	if err := d.auth.redeem(rq); err != nil && live == liveSSE {
+		return d.streams.refuse(rq, d.headKey(rq), err)
 	} else if err != nil {
 		return err
 	}
@@ -212,7 +191,7 @@ func (d *durableAPI) read(rq *request) error {
 	if live == liveSSE {
 		return d.follow(rq, room, offset)
 	}
-	p, err := d.readPiece(d.server.ctx, room, offset)
+	p, err := d.readPiece(d.rooms.ctx, room, offset)
 	if err != nil {
 		return err
 	}
@@ -241,7 +220,7 @@ func (d *durableAPI) answerPiece(rq *request, p *durable.Piece, offset string) {
 		}
 	}
 	data := p.Body()
-	d.server.metrics.read.Add(float64(len(data)))
+	d.metrics.read.Add(float64(len(data)))
 	rq.ctx.Response.SetBodyRaw(data)
 }
 
@@ -274,7 +253,7 @@ func (d *durableAPI) poll(rq *request, room persistence.RoomKey, offset string, 
 	}
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, cacheNever)
-	ctx, cancel := context.WithTimeout(d.server.ctx, pollTime)
+	ctx, cancel := context.WithTimeout(d.rooms.ctx, pollTime)
 	defer cancel()
 	for len(p.Data) == 0 && !p.Closed {
 		err := d.wait(ctx, room, p.Last)
@@ -284,7 +263,7 @@ func (d *durableAPI) poll(rq *request, room persistence.RoomKey, offset string, 
 		if err != nil {
 			break
 		}
-		if p, err = d.readPiece(d.server.ctx, room, p.To); err != nil {
+		if p, err = d.readPiece(d.rooms.ctx, room, p.To); err != nil {
 			return err
 		}
 	}
@@ -307,7 +286,7 @@ type live interface {
 }
 
 func (d *durableAPI) live() (live, error) {
-	rooms, ok := d.server.rooms.(live)
+	rooms, ok := d.rooms.Rooms.(live)
 	if !ok {
 		return nil, errors.New("the rooms have no live reads")
 	}
@@ -347,26 +326,60 @@ func durableQuery(rq *request) (offset, live string, err error) {
 			return "", "", durableParams.unknown(p.key, name)
 		}
 	}
-	if offset, err = rq.query.one("offset"); err != nil {
-		return "", "", err
+	q := queryReader{query: rq.query}
+	offset, live = q.text("offset"), q.text("live")
+	if q.err != nil {
+		return "", "", q.err
 	}
-	if live, err = rq.query.one("live"); err != nil {
-		return "", "", err
-	}
-	given := rq.query.has("offset")
+	hasOffset := rq.query.has("offset")
 	switch {
-	case given && offset == "":
+	case hasOffset && offset == "":
 		return "", "", errBadOffset
 	case live != livePoll && live != liveSSE && rq.query.has("live"):
 		return "", "", errLive
-	case live != "" && !given:
+	case live != "" && !hasOffset:
 		return "", "", errNoOffset
 	}
 	if last := rq.ctx.Request.Header.Peek(headerLastID); live == liveSSE && len(last) > 0 {
 		offset = string(last)
 	}
-	if !given {
+	if !hasOffset {
 		offset = durable.Start
 	}
 	return offset, live, nil
+}
+
+var errLongPath = refusal{
+	status: 400, code: "invalid_parameter", message: fmt.Sprintf("The parameters prefix and after have at most %d bytes each.", durable.MaxPath),
+}
+
+// listStreams answers with a page of the streams of the cluster. The client has to be allowed to read all
+// streams, and not only to list rooms.
+func (d *durableAPI) listStreams(rq *request) error {
+	if err := d.auth.authorizeDurable(rq, accessSubscribe, anyPath); err != nil {
+		return err
+	}
+	q := queryReader{query: rq.query}
+	limit, prefix, after := q.number("limit", pageMax, pageDefault), q.text("prefix"), q.text("after")
+	if q.err != nil {
+		return q.err
+	}
+	if len(prefix) > durable.MaxPath || len(after) > durable.MaxPath {
+		return errLongPath
+	}
+	paths, next, err := d.subscriptions().List(d.rooms.ctx, prefix, after, max(1, limit))
+	if err != nil {
+		return err
+	}
+	type stream struct {
+		Path string `json:"path"`
+	}
+	streams := make([]stream, len(paths))
+	for i, path := range paths {
+		streams[i].Path = path
+	}
+	return rq.answer(struct {
+		Streams []stream `json:"streams"`
+		Next    string   `json:"next"`
+	}{streams, next})
 }

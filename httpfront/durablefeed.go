@@ -51,7 +51,7 @@ func (d *durableAPI) feedOf(room persistence.RoomKey) (*feed, error) {
 	f := d.feeds.byRoom[room]
 	if f == nil {
 		f = &feed{api: d, room: room, out: rooms.NewFeed()}
-		f.ctx, f.cancel = context.WithCancel(d.server.ctx)
+		f.ctx, f.cancel = context.WithCancel(d.rooms.ctx)
 		if d.feeds.byRoom == nil {
 			d.feeds.byRoom = make(map[persistence.RoomKey]*feed)
 		}
@@ -87,7 +87,7 @@ func (f *feed) join(offset, cursor string) (p durable.Piece, place uint64, joine
 		if place, begin, err = f.reserve(cursor); err != nil {
 			return p, 0, false, err
 		}
-		if p, err = f.api.readPiece(f.api.server.ctx, f.room, offset); err != nil || p.Closed {
+		if p, err = f.api.readPiece(f.api.rooms.ctx, f.room, offset); err != nil || p.Closed {
 			break
 		}
 		if begin == "" {
@@ -171,7 +171,7 @@ func (f *feed) state() (last string, closed bool) {
 // wait waits until the room has sent a message after the last one. Meanwhile it sends heartbeats.
 func (f *feed) wait(last string) error {
 	for {
-		quiet, cancel := context.WithTimeout(f.ctx, quietTime)
+		quiet, cancel := context.WithTimeout(f.ctx, heartbeatAfter)
 		err := f.api.wait(quiet, f.room, last)
 		silent := quiet.Err() != nil
 		cancel()
@@ -203,7 +203,7 @@ func (f *feed) advance() error {
 	defer f.mu.Unlock()
 	if len(p.Data) > 0 || p.Closed {
 		events := renderPiece(&p, strconv.FormatInt(f.cursor, 10))
-		f.api.server.metrics.read.Add(float64(clients * len(events)))
+		f.api.metrics.read.Add(float64(clients * len(events)))
 		f.out.Append(events)
 	}
 	if f.at, f.closed = p.To, p.Closed; p.UpToDate {

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/http/httputil"
 	"strings"
 	"time"
 
@@ -20,9 +19,9 @@ import (
 )
 
 const (
-	pollTime   = 4 * time.Second  // after which a long poll ends without data; clients may wait only five
-	followTime = time.Minute      // after which an event stream ends at the latest, so that clients come back through caches
-	quietTime  = 15 * time.Second // after which a silent event stream gets a comment
+	pollTime       = 4 * time.Second  // after which a long poll ends without data; clients may wait only five
+	followTime     = time.Minute      // after which an event stream ends at the latest, so that clients come back through caches
+	heartbeatAfter = 15 * time.Second // after which a silent event stream gets a comment
 )
 
 // follow answers with an event stream that has the data from an offset on, and then what is
@@ -32,27 +31,33 @@ func (d *durableAPI) follow(rq *request, room persistence.RoomKey, offset string
 	if err != nil {
 		return err
 	}
-	key := d.server.durableHeadKey(rq)
+	key := d.headKey(rq)
 	f, err := d.beginFollowing(rq, room, offset, cursor)
 	if err != nil {
-		return d.server.refuseStream(rq, key, err)
+		return d.streams.refuse(rq, key, err)
 	}
 	if f.piece.Closed && len(f.piece.Data) == 0 && len(rq.ctx.Request.Header.Peek(headerLastID)) > 0 {
 		f.close()
 		rq.ctx.SetStatusCode(http.StatusNoContent) // keeps an EventSource from coming back again and again
 		return nil
 	}
-	headers := append(streamHeaders(key, d.server.cors.headers(key.origin)),
-		header{headerNosniff, "nosniff"}, header{headerResourcePolicy, crossOrigin}, header{fasthttp.HeaderAccessControlExposeHeaders, headerEncoding})
+	headers := []header{{headerNosniff, "nosniff"}, {headerResourcePolicy, crossOrigin}, {fasthttp.HeaderAccessControlExposeHeaders, headerEncoding}}
 	if !isText(f.piece.Type) {
 		headers = append(headers, header{headerEncoding, "base64"})
 	}
-	f.head, f.chunked, f.end = renderHead(headers), key.chunked, time.Now().Add(followTime-rand.N(followTime/4))
+	f.head, f.chunked, f.end = d.streams.heads.render(key, headers...), key.chunked, time.Now().Add(followTime-rand.N(followTime/4))
 	if rq.claims != nil && !rq.claims.Expires.IsZero() && rq.claims.Expires.Before(f.end) {
 		f.end = rq.claims.Expires
 	}
 	rq.hijack(f.run)
 	return nil
+}
+
+// headKey returns the key of the head of a durable stream.
+func (d *durableAPI) headKey(rq *request) headKey {
+	key := d.streams.heads.key(rq, typeStream)
+	key.closes = true
+	return key
 }
 
 // headerEncoding says how the data is written in events.
@@ -74,19 +79,19 @@ type follower struct {
 
 // beginFollowing counts the client against the limits, and reads what it begins with.
 func (d *durableAPI) beginFollowing(rq *request, room persistence.RoomKey, offset, cursor string) (*follower, error) {
-	if err := checkExpiry(rq.claims, time.Now()); err != nil {
+	if err := checkExpiry(rq.claims); err != nil {
 		return nil, err
 	}
-	release, err := d.server.reserve(rq)
+	release, err := d.limits.reserve(rq)
 	if err != nil {
 		return nil, err
 	}
-	if release, err = d.server.reserveIn([]persistence.RoomKey{room}, release); err != nil {
+	if release, err = d.limits.reserveIn([]persistence.RoomKey{room}, release); err != nil {
 		release()
 		return nil, err
 	}
-	d.server.metrics.readers.Add(1)
-	f := &follower{close: chain(func() { d.server.metrics.readers.Add(-1) }, release), cursor: cursor}
+	d.metrics.readers.Add(1)
+	f := &follower{close: chain(func() { d.metrics.readers.Add(-1) }, release), cursor: cursor}
 	if f.feed, err = d.feedOf(room); err == nil {
 		f.close = chain(f.feed.release, f.close)
 		err = f.read(offset)
@@ -118,7 +123,7 @@ func (f *follower) run(conn net.Conn) {
 	}
 	_ = conn.SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which the feed notices
 	first := renderPiece(&f.piece, durable.Cursor(f.cursor))
-	f.feed.api.server.metrics.read.Add(float64(len(first)))
+	f.feed.api.metrics.read.Add(float64(len(first)))
 	f.feed.out.Attach(f.place, actors.FeedStream{
 		Conn: bareConn(conn), Head: f.head, First: first, Chunks: f.chunked, TTL: max(time.Until(f.end), time.Millisecond), Closed: f.close,
 	})
@@ -126,18 +131,9 @@ func (f *follower) run(conn net.Conn) {
 
 // send sends the piece to a client that has not joined the feed.
 func (f *follower) send(conn net.Conn) bool {
-	if conn.SetWriteDeadline(time.Now().Add(f.feed.api.server.cfg.WriteTimeout)) != nil {
-		return false
-	}
-	out := bytes.NewBuffer(f.head)
+	n, err := f.feed.api.streams.write(conn, f.head, renderPiece(&f.piece, durable.Cursor(f.cursor)), f.chunked)
 	f.head = nil
-	var body io.Writer = out
-	if f.chunked {
-		body = httputil.NewChunkedWriter(out)
-	}
-	_, _ = body.Write(renderPiece(&f.piece, durable.Cursor(f.cursor))) // writing to memory does not fail
-	n, err := conn.Write(out.Bytes())
-	f.feed.api.server.metrics.read.Add(float64(n))
+	f.feed.api.metrics.read.Add(float64(n))
 	return err == nil
 }
 
@@ -171,9 +167,7 @@ func renderPiece(p *durable.Piece, cursor string) []byte {
 // appendDurable appends an event in the form that clients of the protocol expect: without a space
 // after "data:", unless the line begins with one.
 func appendDurable(dst []byte, name, id string, data []byte) []byte {
-	if id != "" {
-		dst = append(append(append(dst, "id: "...), id...), '\n')
-	}
+	dst = append(append(append(dst, "id: "...), id...), '\n')
 	dst = append(append(append(dst, "event: "...), name...), '\n')
 	data = bytes.ReplaceAll(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	for line := range bytes.SplitSeq(data, []byte("\n")) {

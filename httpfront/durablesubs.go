@@ -12,7 +12,6 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/durable"
-	"github.com/parlor-sse/parlor/persistence"
 )
 
 // maxSubscriptionBody is the size of the largest request about a subscription.
@@ -66,7 +65,7 @@ func (rq *request) answerSubscription(r actors.Reply, err error) error {
 
 // subscriptionKeys answers with the keys that verify webhooks.
 func (d *durableAPI) subscriptionKeys(rq *request) error {
-	keys, err := d.subscriptions().Keys(d.server.ctx)
+	keys, err := d.subscriptions().Keys(d.rooms.ctx)
 	if err != nil {
 		return err
 	}
@@ -78,10 +77,10 @@ func (d *durableAPI) subscriptionKeys(rq *request) error {
 
 // rotateKey makes the next key that signs webhooks. The client has to be allowed to change all streams.
 func (d *durableAPI) rotateKey(rq *request) error {
-	if _, err := d.server.authorizeDurable(rq, accessPublish, "\x00"); err != nil { // which only the pattern * matches
+	if err := d.auth.authorizeDurable(rq, accessPublish, anyPath); err != nil {
 		return err
 	}
-	id, from, err := d.subscriptions().RotateKey(d.server.ctx)
+	id, from, err := d.subscriptions().RotateKey(d.rooms.ctx)
 	if err != nil {
 		return err
 	}
@@ -105,7 +104,7 @@ func (d *durableAPI) createSubscription(rq *request) error {
 	if !d.mayUse(rq, durable.Scope{Pattern: c.Pattern, Streams: c.Streams, Wake: c.WakeStream}, true) {
 		return accessRefused(rq.claims)
 	}
-	return rq.answerSubscription(d.subscriptions().Create(d.server.ctx, id, rq.origin()+durablePath, c))
+	return rq.answerSubscription(d.subscriptions().Create(d.rooms.ctx, id, rq.origin()+durablePath, c))
 }
 
 func (d *durableAPI) describeSubscription(rq *request) error {
@@ -131,8 +130,8 @@ func (d *durableAPI) addStreams(rq *request) error {
 }
 
 func (d *durableAPI) removeStream(rq *request) error {
-	path, ok := unescape(string(rq.value("path")), false)
-	if !ok || path == "" {
+	path := rq.pathValue("path")
+	if path == "" {
 		return errNotFound
 	}
 	return d.useSubscription(rq, true, func(ctx context.Context, id, version string) (actors.Reply, error) {
@@ -159,16 +158,16 @@ func (d *durableAPI) reportWake(rq *request, path string) error {
 		return err
 	}
 	token := string(h.Peek(fasthttp.HeaderAuthorization))
-	return rq.answerSubscription(d.subscriptions().Report(d.server.ctx, id, path, token, key, bytes.Clone(rq.ctx.Request.Body())))
+	return rq.answerSubscription(d.subscriptions().Report(d.rooms.ctx, id, path, token, key, bytes.Clone(rq.ctx.Request.Body())))
 }
 
 // subscriptionID returns the id in the path. Too many requests are refused.
 func (d *durableAPI) subscriptionID(rq *request) (string, error) {
-	id, ok := unescape(string(rq.value("id")), false)
-	if !ok || id == "" {
+	id := rq.pathValue("id")
+	if id == "" {
 		return "", errNotFound
 	}
-	return id, d.server.limitSender(rq)
+	return id, d.limits.limitSender(rq)
 }
 
 // useSubscription does something with a subscription that the client may use.
@@ -178,8 +177,8 @@ func (d *durableAPI) useSubscription(rq *request, change bool, do func(ctx conte
 		return err
 	}
 	version := ""
-	if d.server.cfg.Auth != nil {
-		scope, err := d.subscriptions().Scope(d.server.ctx, id)
+	if d.auth.verifier != nil {
+		scope, err := d.subscriptions().Scope(d.rooms.ctx, id)
 		if err != nil {
 			return rq.answerSubscription(actors.Reply{}, err)
 		}
@@ -188,18 +187,13 @@ func (d *durableAPI) useSubscription(rq *request, change bool, do func(ctx conte
 		}
 		version = scope.Version
 	}
-	return rq.answerSubscription(do(d.server.ctx, id, version))
+	return rq.answerSubscription(do(d.rooms.ctx, id, version))
 }
 
 // mayUse reports whether a client may use a subscription. It has to be allowed to read all that the
 // subscription can follow. To change it, the client has to be allowed to append to the wake stream.
 func (d *durableAPI) mayUse(rq *request, scope durable.Scope, change bool) bool {
-	if d.server.cfg.Auth == nil {
-		return true
-	}
-	may := func(want access, path string) bool {
-		return d.server.grants(rq.claims, want, persistence.RoomKey{Kind: durable.KindName, Name: path})
-	}
+	may := func(want access, path string) bool { return d.auth.authorizeDurable(rq, want, path) == nil }
 	for _, path := range scope.Streams {
 		if !may(accessSubscribe, path) {
 			return false
@@ -215,7 +209,7 @@ func (d *durableAPI) mayUse(rq *request, scope durable.Scope, change bool) bool 
 	if prefix == string(scope.Pattern) {
 		return may(accessSubscribe, prefix)
 	}
-	// No path has a NUL. So only a grant for all paths with this prefix matches, or with a shorter one.
+	// Only a grant for all paths with this prefix matches, or with a shorter one.
 	bare := strings.TrimSuffix(prefix, "/") // which a/** matches, too
-	return may(accessSubscribe, prefix+"\x00") && (bare == "" || !scope.Pattern.Match(bare) || may(accessSubscribe, bare))
+	return may(accessSubscribe, prefix+anyPath) && (bare == "" || !scope.Pattern.Match(bare) || may(accessSubscribe, bare))
 }

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
-
-	"github.com/valyala/fasthttp"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/httpfront/auth"
@@ -37,6 +34,12 @@ type refusal struct {
 }
 
 func (r refusal) Error() string { return r.code }
+
+// withMessage returns the refusal with another message.
+func (r refusal) withMessage(message string) refusal {
+	r.message = message
+	return r
+}
 
 // reason returns the label of the refusal in metrics.
 func (r refusal) reason() string {
@@ -148,31 +151,6 @@ func byteSize(n int) string {
 	return strconv.Itoa(n) + " bytes"
 }
 
-// refusalOfParser returns the answer to a request that fasthttp could not read. The texts of such
-// errors contain bytes of the request, so they are neither sent nor logged.
-func (s *Server) refusalOfParser(h *fasthttp.RequestHeader, err error) refusal {
-	var small *fasthttp.ErrSmallBuffer
-	var network net.Error
-	switch {
-	case errors.As(err, &small):
-		return refusal{
-			status: 431, code: "head_too_large", close: true,
-			message: "The request line and headers are larger than the " + byteSize(s.cfg.MaxHead) + " that this server allows.",
-		}
-	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		return bodyRefused(h, s.maxBody(h))
-	case errors.As(err, &network) && network.Timeout():
-		return errTimeout
-	}
-	return errMalformed
-}
-
-// temporary reports whether a stream that was refused may succeed a little later. An EventSource
-// must not get such a refusal as a status: it never reconnects after one other than 200.
-func (r refusal) temporary() bool {
-	return r.status >= 500 && r.status != errVersion.status || r.status == fasthttp.StatusTooManyRequests
-}
-
 // Refusals that depend on the room's state.
 var (
 	errUnavailable = refusal{status: 503, code: "unavailable", message: "The room cannot be reached at the moment.", retryAfter: 1}
@@ -183,7 +161,7 @@ var (
 	errKeysUsedUp  = refusal{status: 429, code: "idempotency_keys_exhausted", message: "The room has stored as many Idempotency-Keys as it can.", retryAfter: 60}
 	errFailed      = refusal{status: 500, code: "behaviour_failed", message: "The room's code failed. It changed and sent nothing."}
 	errAnswerSize  = refusal{status: 500, code: "answer_too_large", message: "The room's answer is too large. The request changed and sent nothing."}
-	errTorn        = refusal{status: 500, code: "storage_damaged", message: "The room's stored data is damaged on the only disk that has it."}
+	errDamaged     = refusal{status: 500, code: "storage_damaged", message: "The room's stored data is damaged on the only disk that has it."}
 	errOutcome     = refusal{
 		status: 504, code: "outcome_unknown", outcome: unknown,
 		message: "The room did not answer in time, so it is not known whether the message was published. It is never published twice.",
@@ -216,8 +194,7 @@ func (e attemptError) Unwrap() error { return e.err }
 // refusalOf returns the answer for an error. An unexpected error becomes errInternal and is worth
 // logging.
 func refusalOf(err error) refusal {
-	var attempt attemptError
-	if errors.As(err, &attempt) {
+	if attempt, ok := errors.AsType[attemptError](err); ok {
 		return attempt.refusal()
 	}
 	var token *auth.Error
@@ -228,7 +205,7 @@ func refusalOf(err error) refusal {
 	case errors.As(err, &token):
 		r = tokenRefused(token.Reason, token.Message)
 	case errors.As(err, &r):
-	case outOfTime(err):
+	case isTimeout(err):
 		r = errUnavailable
 	default:
 		r = errInternal
@@ -244,7 +221,7 @@ func (e attemptError) refusal() refusal {
 	}
 	r, ok := refusalOfRooms(e.err)
 	switch {
-	case errors.Is(e.err, actors.ErrUnknownOutcome), !ok && outOfTime(e.err):
+	case errors.Is(e.err, actors.ErrUnknownOutcome), !ok && isTimeout(e.err):
 		r = outcome
 		r.state, r.retryable = true, e.keyed && !errors.Is(e.err, actors.ErrAnswerLost)
 	case !ok && !errors.As(e.err, &r):
@@ -256,19 +233,17 @@ func (e attemptError) refusal() refusal {
 	return r
 }
 
-// outOfTime reports whether err means that the server stopped waiting for a result.
-func outOfTime(err error) bool {
+// isTimeout reports whether err means that the server stopped waiting for a result.
+func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, ErrServerClosed)
 }
 
 // refusalOfRooms returns the answer for an error of package actors.
 func refusalOfRooms(err error) (refusal, bool) {
-	var own *actors.Refusal
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*actors.Refusal](err); ok {
 		return refusalOfBehaviour(own), true
 	}
-	var missing *actors.MissingKindError
-	if errors.As(err, &missing) {
+	if missing, ok := errors.AsType[*actors.MissingKindError](err); ok {
 		return kindMissing(missing.Kind), true
 	}
 	for _, known := range []struct {
@@ -285,7 +260,7 @@ func refusalOfRooms(err error) (refusal, bool) {
 		{actors.ErrDraining, &errDraining, true},
 		{actors.ErrFailed, &errFailed, true},
 		{actors.ErrAnswerSize, &errAnswerSize, true},
-		{actors.ErrTorn, &errTorn, true},
+		{actors.ErrTorn, &errDamaged, true},
 		{actors.ErrBadRoom, &errRoom, false},
 		{actors.ErrBadKind, &errBadKind, false},
 		{actors.ErrNoKind, &errKind, false},
@@ -320,12 +295,4 @@ func refusalOfBehaviour(own *actors.Refusal) refusal {
 		return r
 	}
 	return refusal{status: own.Status, code: own.Code, message: own.Message, ofBehaviour: true}
-}
-
-// final reports whether a program or a room chose exactly this answer. Then also a stream gets it,
-// even if it is temporary.
-func final(err error) bool {
-	var own *actors.Refusal
-	var given *programAnswer
-	return errors.As(err, &own) || errors.As(err, &given)
 }

@@ -2,7 +2,6 @@ package httpfront
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -17,7 +16,7 @@ import (
 )
 
 // fetch passes the request to the room that the path names.
-func (s *Server) fetch(rq *request) error {
+func (a *roomAPI) fetch(rq *request) error {
 	c, err := fetchCall(rq)
 	if err != nil {
 		return err
@@ -26,24 +25,24 @@ func (s *Server) fetch(rq *request) error {
 	if h := &rq.ctx.Request.Header; h.IsGet() || h.IsHead() {
 		want = accessSubscribe
 	}
-	if err := s.authorize(rq, want, c.Room); err != nil {
+	if err := a.auth.authorize(rq, want, c.Room); err != nil {
 		return err
 	}
 	if want == accessSubscribe {
-		return s.call(rq, c, nil)
+		return a.call(rq, c, nil)
 	}
-	if err := s.limitSender(rq); err != nil {
+	if err := a.limits.limitSender(rq); err != nil {
 		return err
 	}
-	return s.call(rq, c, s.limitRoom)
+	return a.call(rq, c, a.limits.limitRoom)
 }
 
 // call sends a request to a room and answers with the room's reply. The function check, which may
 // be nil, can refuse the room once it is known by name.
-func (s *Server) call(rq *request, c actors.Call, check func(persistence.RoomKey) error) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Patience+s.callLimit(c.Room.Kind))
+func (a *roomAPI) call(rq *request, c actors.Call, check func(persistence.RoomKey) error) error {
+	ctx, cancel := a.rooms.withTimeout(a.rooms.callLimit(c.Room.Kind))
 	defer cancel()
-	room, err := s.resolveRoom(ctx, c.Room)
+	room, err := a.rooms.resolve(ctx, c.Room)
 	if err != nil {
 		return attemptError{err: err, call: true}
 	}
@@ -53,7 +52,7 @@ func (s *Server) call(rq *request, c actors.Call, check func(persistence.RoomKey
 		}
 	}
 	c.Room = room
-	reply, err := s.rooms.Call(ctx, c)
+	reply, err := a.rooms.Call(ctx, c)
 	if err != nil {
 		return attemptError{err: err, call: true, keyed: c.Key != ""}
 	}
@@ -67,7 +66,7 @@ func fetchCall(rq *request) (actors.Call, error) {
 		return actors.Call{}, err
 	}
 	c := actors.Call{Room: room}
-	left := rq.value("rest")
+	left := rq.rawValue("rest")
 	if c.Target, err = callTarget(append([]byte{'/'}, left...), rq.target.query, "kind"); err != nil {
 		return c, err
 	}
@@ -214,22 +213,14 @@ func Status(status int, contentType string, body []byte) error {
 	return &programAnswer{status, contentType, body}
 }
 
-// writeProgramAnswer answers with what a program passed to Status.
-func (s *Server) writeProgramAnswer(rq *request, a *programAnswer) {
-	if a.status >= 400 {
-		s.metrics.refused("program")
-	}
-	reply := actors.Reply{Status: a.status, Body: a.body}
+// reply returns the answer in the form of a room's reply.
+func (a *programAnswer) reply() actors.Reply {
+	header := make(http.Header)
 	if a.contentType != "" {
-		reply.Header = map[string][]string{"Content-Type": {a.contentType}}
+		header.Set(fasthttp.HeaderContentType, a.contentType)
 	}
 	if a.status == http.StatusUnauthorized { // HTTP requires the header for this status
-		if reply.Header == nil {
-			reply.Header = make(http.Header)
-		}
-		reply.Header.Set(fasthttp.HeaderWWWAuthenticate, "Bearer")
+		header.Set(fasthttp.HeaderWWWAuthenticate, "Bearer")
 	}
-	if err := rq.answerReply(reply); err != nil {
-		s.refuse(rq, err)
-	}
+	return actors.Reply{Status: a.status, Header: header, Body: a.body}
 }

@@ -157,12 +157,12 @@ func TestCallErrors(t *testing.T) {
 	}
 }
 
-func TestCallPatience(t *testing.T) {
+func TestCallTimeout(t *testing.T) {
 	rooms := &fakeRooms{call: func(ctx context.Context, _ actors.Call) (actors.Reply, error) {
 		<-ctx.Done()
 		return actors.Reply{}, ctx.Err()
 	}}
-	_, addr := start(t, rooms, func(c *httpfront.Config) { c.Patience = 10 * time.Millisecond })
+	_, addr := start(t, rooms, func(c *httpfront.Config) { c.RoomTimeout = 10 * time.Millisecond })
 	if r := roundTrip(t, addr, get("/rooms/a/fetch", "")); r.status != 504 || r.code(t) != "outcome_unknown" {
 		t.Errorf("got %d %s", r.status, r.body)
 	}

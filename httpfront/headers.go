@@ -8,7 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Content types that this server answers with.
+// Content types, and names and values of headers.
 const (
 	typeJSON        = "application/json"
 	typeStream      = "text/event-stream"               // of a program's own streams
@@ -25,6 +25,7 @@ const (
 	headerReplayed  = "Idempotent-Replayed"
 	headerToken     = "X-Auth-Token"
 	headerUser      = "Parlor-User"
+	headerAddress   = "Parlor-Client-Address" // of the client, and not of a proxy
 	headerReferrer  = "Referrer-Policy"
 	headerCSP       = "Content-Security-Policy"
 	headerNoBuffer  = "X-Accel-Buffering"
@@ -34,55 +35,10 @@ const (
 	streamCache = "no-cache, no-transform, no-store, private"
 )
 
-// acceptsStream reports whether an Accept header allows text/event-stream. The most specific media
-// range that matches decides, and q=0 excludes it. Without the header everything is accepted.
-func acceptsStream(accept string) bool {
-	if strings.TrimSpace(accept) == "" {
-		return true
-	}
-	best, ok := -1, false
-	for _, part := range strings.Split(accept, ",") {
-		rng, params, _ := strings.Cut(part, ";")
-		specific := -1
-		switch strings.ToLower(strings.TrimSpace(rng)) {
-		case "text/event-stream":
-			specific = 2
-		case "text/*":
-			specific = 1
-		case "*/*", "*": // a lone star is what some old clients send
-			specific = 0
-		}
-		if specific > best {
-			best, ok = specific, !excluded(params)
-		}
-	}
-	return ok
-}
-
 // acceptsHTML reports whether an Accept header names text/html, as that of a browser does when it
 // opens a page.
 func acceptsHTML(accept string) bool {
 	return strings.Contains(strings.ToLower(accept), "text/html")
-}
-
-// excluded reports whether the parameters of a media range contain q=0.
-func excluded(params string) bool {
-	for _, p := range strings.Split(params, ";") {
-		name, value, _ := strings.Cut(p, "=")
-		if strings.EqualFold(strings.TrimSpace(name), "q") {
-			value = strings.TrimSpace(value)
-			return value != "" && strings.Trim(value, "0.") == ""
-		}
-	}
-	return false
-}
-
-// isJSON reports whether a Content-Type is application/json or ends with +json, such as
-// application/cloudevents+json.
-func isJSON(contentType string) bool {
-	mediaType, _, _ := strings.Cut(contentType, ";")
-	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
-	return mediaType == typeJSON || strings.HasSuffix(mediaType, "+json")
 }
 
 // isHopByHop reports whether a header, by its canonical name, is about one connection or about how

@@ -101,7 +101,7 @@ func TestRoomCodeHasItsTime(t *testing.T) {
 		if r := roundTrip(t, addr, request); r.status != 200 {
 			t.Fatalf("%d %s", r.status, r.body)
 		}
-		if want := httpfront.Default().Patience + slowest; rooms.waited <= slowest || rooms.waited > want {
+		if want := httpfront.Default().RoomTimeout + slowest; rooms.waited <= slowest || rooms.waited > want {
 			t.Errorf("waits for %s, want about %s", rooms.waited, want)
 		}
 	}

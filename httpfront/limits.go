@@ -15,28 +15,41 @@ import (
 	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
-// limits counts connections and streams. All methods may be called from any goroutine.
+// limits counts connections and streams, and limits the rate of requests. All methods may be called
+// from any goroutine.
 type limits struct {
 	// Static after construction.
-	maxConns   int // connections and streams together
-	maxStreams int // less than maxConns
-	guard      *memory.Guard
-	perIP      *keyCounter[netip.Addr]
-	uncounted  func() // releases a stream that is not counted for an address
+	maxConns    int // connections and streams together
+	maxStreams  int // less than maxConns
+	guard       *memory.Guard
+	perIP       *keyCounter[netip.Addr]
+	perToken    *keyCounter[[16]byte]
+	perRoom     *keyCounter[persistence.RoomKey]
+	senderRates *keyedLimiter[sender]
+	roomRates   *keyedLimiter[persistence.RoomKey]
+	uncounted   func() // releases a stream that is not counted for an address
 
 	conns   atomic.Int64 // open connections that the HTTP server holds
 	streams atomic.Int64 // reserved or open streams
 }
 
-func newLimits(maxConns, maxPerIP int) *limits {
+func newLimits(cfg Config, m *metrics) *limits {
 	// Streams leave a sixteenth of the connections to publishes and health checks.
-	spare := max(1, maxConns/16)
+	spare := max(1, cfg.MaxConnections/16)
 	l := &limits{
-		maxConns:   maxConns,
-		maxStreams: max(1, maxConns-spare),
-		perIP:      newKeyCounter[netip.Addr](maxPerIP),
+		maxConns:    cfg.MaxConnections,
+		maxStreams:  max(1, cfg.MaxConnections-spare),
+		perIP:       newKeyCounter[netip.Addr](cfg.MaxStreamsPerIP),
+		perToken:    newKeyCounter[[16]byte](cfg.MaxStreamsPerToken),
+		perRoom:     newKeyCounter[persistence.RoomKey](cfg.MaxStreamsPerRoom),
+		senderRates: newKeyedLimiter[sender](cfg.PublishRate, cfg.PublishBurst, m.forgotten),
+		roomRates:   newKeyedLimiter[persistence.RoomKey](cfg.RoomPublishRate, 0, m.forgotten),
+		guard:       cfg.Guard,
 	}
 	l.uncounted = func() { l.streams.Add(-1) }
+	m.set.Gauge("connections", "Open connections that are not streams.", func() float64 { return float64(l.conns.Load()) })
+	m.set.Gauge("streams", "Streams that are open or being opened.", func() float64 { return float64(l.streams.Load()) })
+	m.set.Gauge("connections_limit", "Maximum number of connections and streams together.", func() float64 { return float64(l.maxConns) })
 	return l
 }
 
@@ -45,9 +58,9 @@ func (l *limits) full() bool {
 	return l.conns.Load()+l.streams.Load() >= int64(l.maxConns)
 }
 
-// reserve counts a stream of that client. Call release once, when the stream has ended. Every open
+// reserveAddr counts a stream of that client. Call release once, when the stream has ended. Every open
 // stream keeps release, so the closure refers to as little as possible.
-func (l *limits) reserve(client netip.Addr) (release func(), err error) {
+func (l *limits) reserveAddr(client netip.Addr) (release func(), err error) {
 	if l.streams.Add(1) > int64(l.maxStreams) {
 		l.streams.Add(-1)
 		return nil, errStreamsTotal
@@ -68,30 +81,30 @@ func (l *limits) reserve(client netip.Addr) (release func(), err error) {
 
 // reserve counts a stream on this node, for the client's address, and for its token. Call release
 // once, when the stream has ended.
-func (s *Server) reserve(rq *request) (release func(), err error) {
-	release, err = s.limits.reserve(rq.client)
+func (l *limits) reserve(rq *request) (release func(), err error) {
+	release, err = l.reserveAddr(rq.client)
 	if err != nil || rq.claims == nil {
 		return release, err
 	}
 	token := rq.claims.Token
-	if !s.perToken.acquire(token) {
+	if !l.perToken.acquire(token) {
 		release()
 		return nil, errStreamsToken
 	}
-	return chain(func() { s.perToken.release(token) }, release), nil
+	return chain(func() { l.perToken.release(token) }, release), nil
 }
 
 // reserveIn also counts the stream for its rooms. It returns a new release, and after an error the
 // old one, which has not been called.
-func (s *Server) reserveIn(rooms []persistence.RoomKey, release func()) (func(), error) {
-	if s.perRoom.limit == 0 {
+func (l *limits) reserveIn(rooms []persistence.RoomKey, release func()) (func(), error) {
+	if l.perRoom.limit == 0 {
 		return release, nil
 	}
 	rooms = slices.Clone(rooms) // the stream may change its own slice
-	if !s.perRoom.acquire(rooms...) {
+	if !l.perRoom.acquire(rooms...) {
 		return release, errStreamsRoom
 	}
-	return chain(func() { s.perRoom.release(rooms...) }, release), nil
+	return chain(func() { l.perRoom.release(rooms...) }, release), nil
 }
 
 // chain returns a function that calls first and then last, which may be nil.
@@ -229,8 +242,8 @@ type sender struct {
 }
 
 // limitSender refuses a request if the client sends too many.
-func (s *Server) limitSender(rq *request) error {
-	if s.senderRates == nil {
+func (l *limits) limitSender(rq *request) error {
+	if l.senderRates == nil {
 		return nil
 	}
 	var from sender
@@ -239,15 +252,15 @@ func (s *Server) limitSender(rq *request) error {
 	} else {
 		from.addr = network(rq.client)
 	}
-	return s.senderRates.allow(from, time.Now())
+	return l.senderRates.allow(from, time.Now())
 }
 
 // limitRoom refuses a request if the room gets too many.
-func (s *Server) limitRoom(room persistence.RoomKey) error {
-	if s.roomRates == nil {
+func (l *limits) limitRoom(room persistence.RoomKey) error {
+	if l.roomRates == nil {
 		return nil
 	}
-	return s.roomRates.allow(room, time.Now())
+	return l.roomRates.allow(room, time.Now())
 }
 
 // rateLimited tells the client to wait, in whole seconds and at least one.
@@ -255,4 +268,24 @@ func rateLimited(wait time.Duration) refusal {
 	r := errRate
 	r.retryAfter = max(1, int(math.Ceil(wait.Seconds())))
 	return r
+}
+
+// network returns the smallest network that one customer of a provider usually has: an IPv4
+// address, or the first 64 bits of an IPv6 address.
+func network(addr netip.Addr) netip.Addr {
+	if addr.Is6() {
+		if prefix, err := addr.Prefix(64); err == nil {
+			return prefix.Addr()
+		}
+	}
+	return addr
+}
+
+// countedAddr returns the address for which a client's streams are counted. Clients on loopback, or
+// without an IP address, are not counted.
+func countedAddr(addr netip.Addr) (netip.Addr, bool) {
+	if !addr.IsValid() || addr.IsLoopback() {
+		return netip.Addr{}, false
+	}
+	return network(addr), true
 }

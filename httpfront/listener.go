@@ -71,13 +71,13 @@ func (l *listener) Accept() (net.Conn, error) {
 		case err == nil && !l.limits.full():
 			return conn, nil
 		case err == nil:
-			l.metrics.rejectedConn()
+			l.metrics.rejected.Inc()
 			_ = conn.Close()
 			backoff = firstBackoff
-		case !passes(err):
+		case !isTemporary(err):
 			return nil, err
 		default:
-			l.metrics.acceptFailed()
+			l.metrics.acceptErrors.Inc()
 			l.log.Warn("accept failed, trying again", "error", err, "wait", backoff)
 			if !l.wait(backoff) {
 				return nil, net.ErrClosed
@@ -89,10 +89,8 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // wait waits for d. It reports false if the listener was closed before.
 func (l *listener) wait(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 		return true
 	case <-l.done:
 		return false
@@ -108,8 +106,8 @@ func (l *listener) Close() error {
 	return l.err
 }
 
-// passes reports whether the next accept may succeed after this error.
-func passes(err error) bool {
+// isTemporary reports whether the next accept may succeed after this error.
+func isTemporary(err error) bool {
 	for _, errno := range []syscall.Errno{
 		syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM,
 		syscall.ECONNABORTED, syscall.EINTR, syscall.EPROTO,

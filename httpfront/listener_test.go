@@ -39,11 +39,12 @@ func accepting(errno error) error {
 }
 
 // newTestListener returns a listener with this script, and its metrics.
-func newTestListener(t *testing.T, l *limits, steps ...any) (*listener, prometheus.Gatherer) {
+func newTestListener(t *testing.T, maxConns int, steps ...any) (*listener, prometheus.Gatherer) {
 	t.Helper()
 	reg := prometheus.NewRegistry()
-	m, err := newMetrics(reg, l, func() bool { return true })
-	if err != nil {
+	m := newMetrics()
+	l := newLimits(Config{MaxConnections: maxConns}, m)
+	if err := m.set.Register(reg); err != nil {
 		t.Fatal(err)
 	}
 	script := &scriptedListener{steps: steps, closed: make(chan struct{})}
@@ -70,7 +71,7 @@ func TestAcceptRetries(t *testing.T) {
 	want, peer := net.Pipe()
 	defer want.Close()
 	defer peer.Close()
-	ln, reg := newTestListener(t, newLimits(10, 1),
+	ln, reg := newTestListener(t, 10,
 		accepting(syscall.EMFILE), accepting(syscall.ENFILE), accepting(syscall.ENOBUFS), accepting(syscall.ECONNABORTED), want)
 	got, err := ln.Accept()
 	if err != nil || got != want {
@@ -83,7 +84,7 @@ func TestAcceptRetries(t *testing.T) {
 
 func TestAcceptEnds(t *testing.T) {
 	for _, end := range []error{accepting(syscall.EBADF), accepting(syscall.EINVAL), net.ErrClosed} {
-		ln, _ := newTestListener(t, newLimits(10, 1), end)
+		ln, _ := newTestListener(t, 10, end)
 		if conn, err := ln.Accept(); conn != nil || !errors.Is(err, end) {
 			t.Errorf("%v: got %v, %v", end, conn, err)
 		}
@@ -96,7 +97,7 @@ func TestCloseEndsBackoff(t *testing.T) {
 	for i := range steps {
 		steps[i] = accepting(syscall.EMFILE)
 	}
-	ln, reg := newTestListener(t, newLimits(10, 1), steps...)
+	ln, reg := newTestListener(t, 10, steps...)
 	done := make(chan error)
 	go func() { _, err := ln.Accept(); done <- err }()
 	for counter(t, reg, "parlor_http_accept_errors_total") < 3 {
@@ -119,9 +120,9 @@ func TestAcceptTurnsAway(t *testing.T) {
 	defer firstPeer.Close()
 	defer secondPeer.Close()
 	defer second.Close()
-	l := newLimits(2, 1)
+	ln, reg := newTestListener(t, 2, first, accepting(syscall.EMFILE), second)
+	l := ln.limits
 	l.conns.Add(2)
-	ln, reg := newTestListener(t, l, first, accepting(syscall.EMFILE), second)
 	go func() {
 		_, _ = firstPeer.Read(make([]byte, 1)) // ends when the connection is closed
 		l.conns.Add(-1)

@@ -12,11 +12,13 @@ import (
 
 // metrics are the metrics of the HTTP server.
 type metrics struct {
-	requests *prometheus.CounterVec // route, code
-	seconds  *prometheus.HistogramVec
-	refusals *prometheus.CounterVec // reason
-	away     prometheus.Counter
-	accepts  prometheus.Counter
+	set *metricset.Set
+
+	requests     *prometheus.CounterVec // route, code
+	seconds      *prometheus.HistogramVec
+	refusals     *prometheus.CounterVec // reason
+	rejected     prometheus.Counter
+	acceptErrors prometheus.Counter
 
 	forgotten prometheus.Counter
 
@@ -27,36 +29,26 @@ type metrics struct {
 	readers  atomic.Int64
 }
 
-// newMetrics registers the metrics with reg, unless it is nil. The function ready reports whether
-// the server is ready.
-func newMetrics(reg prometheus.Registerer, l *limits, ready func() bool) (*metrics, error) {
+// newMetrics returns the metrics, which are not registered yet.
+func newMetrics() *metrics {
 	set := metricset.New("http")
 	m := &metrics{
+		set:      set,
 		requests: set.CounterVec("requests_total", "Answered requests, by route and status code.", "route", "code"),
 		seconds: set.HistogramVec("request_seconds", "Time to answer a request after it was received, by route.",
 			[]float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}, "route"),
-		refusals:  set.CounterVec("refused_total", "Refused requests, by the error code of the answer.", "reason"),
-		away:      set.Counter("turned_away_total", "Connections closed on accept because the maximum number was open."),
-		accepts:   set.Counter("accept_errors_total", "Failed attempts to accept a connection."),
-		forgotten: set.Counter("rates_forgotten_total", "Tokens, addresses and rooms whose publish rate is no longer tracked because there were too many."),
+		refusals:     set.CounterVec("refused_total", "Refused requests, by the error code of the answer.", "reason"),
+		rejected:     set.Counter("turned_away_total", "Connections closed on accept because the maximum number was open."),
+		acceptErrors: set.Counter("accept_errors_total", "Failed attempts to accept a connection."),
+		forgotten:    set.Counter("rates_forgotten_total", "Tokens, addresses and rooms whose publish rate is no longer tracked because there were too many."),
 	}
-	set.Flag("ready", "1 if GET /ready answers 200, else 0.", ready)
-	set.Gauge("connections", "Open connections that are not streams.", func() float64 { return float64(l.conns.Load()) })
-	set.Gauge("streams", "Streams that are open or being opened.", func() float64 { return float64(l.streams.Load()) })
-	set.Gauge("connections_limit", "Maximum number of connections and streams together.", func() float64 { return float64(l.maxConns) })
 	streams := metricset.New("durable")
 	m.appends = streams.Counter("appends_total", "Accepted requests that append to durable streams, also repeated ones.")
 	m.appended = streams.Counter("appended_bytes_total", "Bytes in these requests.")
 	m.read = streams.Counter("read_bytes_total", "Bytes sent to readers of durable streams.")
 	streams.Gauge("readers", "Open event streams of durable streams.", func() float64 { return float64(m.readers.Load()) })
 	set.Include(streams)
-	return m, set.Register(reg)
-}
-
-// appendedTo counts an accepted append to a durable stream.
-func (m *metrics) appendedTo(size int) {
-	m.appends.Inc()
-	m.appended.Add(float64(size))
+	return m
 }
 
 // request counts an answer.
@@ -67,6 +59,3 @@ func (m *metrics) request(route string, code int, took time.Duration) {
 
 // refused counts a refusal, also that of a stream which is told to reconnect.
 func (m *metrics) refused(reason string) { m.refusals.WithLabelValues(reason).Inc() }
-
-func (m *metrics) rejectedConn() { m.away.Inc() }
-func (m *metrics) acceptFailed() { m.accepts.Inc() }

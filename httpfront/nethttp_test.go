@@ -161,7 +161,7 @@ func TestHandlerContext(t *testing.T) {
 	addr := handled(t, func(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		http.Error(w, "late", http.StatusGatewayTimeout)
-	}, func(c *httpfront.Config) { c.Patience = 10 * time.Millisecond })
+	}, func(c *httpfront.Config) { c.RoomTimeout = 10 * time.Millisecond })
 	if r := roundTrip(t, addr, get("/own/x", "")); r.status != 504 || string(r.body) != "late\n" {
 		t.Errorf("got %d %s", r.status, r.body)
 	}

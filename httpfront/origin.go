@@ -179,3 +179,33 @@ func isAddress(host string) bool {
 	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
 	return err == nil
 }
+
+// hosts is the set of hosts that the server answers for, in the form of ParseHost; nil means all.
+type hosts map[string]struct{}
+
+// newHosts returns the set of these names, all of which ParseHost accepts.
+func newHosts(names []string) hosts {
+	if len(names) == 0 {
+		return nil
+	}
+	set := make(hosts, len(names))
+	for _, name := range names {
+		name, _ = ParseHost(name)
+		set[name] = struct{}{}
+	}
+	return set
+}
+
+// allows reports whether the set has the host, with or without its port.
+func (h hosts) allows(host string) bool {
+	if h == nil {
+		return true
+	}
+	name, port, err := canonicalHost(host)
+	if err != nil {
+		return false
+	}
+	_, always := h[name]
+	_, there := h[name+":"+port]
+	return always || there
+}

@@ -22,8 +22,8 @@ func Pages(files fs.FS) ([]Route, error) {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		contentType, known := pageTypes[name[strings.LastIndexByte(name, '.')+1:]]
-		if !known {
+		contentType := pageType(name)
+		if contentType == "" {
 			return fmt.Errorf("page %s: the content type of this extension is unknown", name)
 		}
 		body, err := fs.ReadFile(files, name)
@@ -39,6 +39,9 @@ func Pages(files fs.FS) ([]Route, error) {
 	})
 	return routes, err
 }
+
+// pageType returns the content type of a file, or "" if its extension is unknown.
+func pageType(name string) string { return pageTypes[name[strings.LastIndexByte(name, '.')+1:]] }
 
 // pageTypes are the content types of the files of pages. The table of the operating system is not
 // used: the same program would answer differently on different machines.
@@ -66,17 +69,13 @@ func Page(contentType string, body []byte) Handler {
 	etag := `"` + base64.RawURLEncoding.EncodeToString(sum[:16]) + `"`
 	policy := pagePolicy(body)
 	return handlerSpec{answers: contentType, serve: func(_ *Server, rq *request) error {
-		h := &rq.ctx.Response.Header
-		h.Set(fasthttp.HeaderETag, etag)
-		h.Set(fasthttp.HeaderCacheControl, cacheRevalidate)
-		h.Set(headerCSP, policy)
-		h.Set(headerReferrer, "no-referrer")
-		if matchesETag(joinValues(rq.ctx.Request.Header.PeekAll(fasthttp.HeaderIfNoneMatch)), etag) {
+		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, etag)
+		if matchesETag(joinedHeader(rq.ctx, fasthttp.HeaderIfNoneMatch), etag) {
 			rq.ctx.SetStatusCode(fasthttp.StatusNotModified)
+			rq.answerFile("", policy, nil)
 			return nil
 		}
-		h.SetContentType(contentType)
-		rq.ctx.Response.SetBodyRaw(body)
+		rq.answerFile(contentType, policy, body)
 		return nil
 	}}
 }
@@ -144,57 +143,47 @@ var consoleFS embed.FS
 // consolePage is the page that browsers get at /.
 var consolePage = consoleFile("index.html")
 
-// consoleFiles are the files that the page loads from /console/. Each has a route of its own, so
-// that no request's path is ever used as the path of a file.
-var consoleFiles = []struct{ name, contentType string }{
-	{"access.js", typeJavaScript},
-	{"code.js", typeJavaScript},
-	{"console.css", typeCSS},
-	{"console.js", typeJavaScript},
-	{"durable.js", typeJavaScript},
-	{"messages.js", typeJavaScript},
-	{"page.js", typeJavaScript},
-	{"publish.js", typeJavaScript},
-	{"rooms.js", typeJavaScript},
-	{"server.js", typeJavaScript},
-	{"stream.js", typeJavaScript},
-}
-
 // consolePolicy lets the console load its own files and send requests to its own origin, and
 // nothing else. No page may show it in a frame.
 const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; " +
 	"img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
+// consoleRoutes returns a route for each file that the page loads. So no request's path is ever used as
+// the path of a file.
 func consoleRoutes() []route {
-	routes := make([]route, 0, len(consoleFiles))
-	for _, f := range consoleFiles {
-		body := consoleFile(f.name)
+	var routes []route
+	files, _ := consoleFS.ReadDir("console") // it is embedded
+	for _, f := range files {
+		contentType, body := pageType(f.Name()), consoleFile(f.Name())
+		if contentType == typeHTML {
+			continue
+		}
 		handle := func(rq *request) error {
-			rq.answerFile(f.contentType, body)
+			rq.answerFile(contentType, consolePolicy, body)
 			return nil
 		}
 		routes = append(routes, route{
-			method: fasthttp.MethodGet, pattern: "/console/" + f.name, handle: handle, answers: f.contentType, public: true,
+			method: fasthttp.MethodGet, pattern: "/console/" + f.Name(), handle: handle, answers: contentType, public: true,
 		})
 	}
 	return routes
 }
 
 // consoleFile returns an embedded file, which always exists.
-func consoleFile(name string) string {
+func consoleFile(name string) []byte {
 	body, err := consoleFS.ReadFile("console/" + name)
 	if err != nil {
 		panic(err)
 	}
-	return string(body)
+	return body
 }
 
-// answerFile answers with one of the console's files.
-func (rq *request) answerFile(contentType, body string) {
+// answerFile answers with a file and its Content-Security-Policy.
+func (rq *request) answerFile(contentType, policy string, body []byte) {
 	h := &rq.ctx.Response.Header
 	h.SetContentType(contentType)
 	h.Set(fasthttp.HeaderCacheControl, cacheRevalidate)
-	h.Set(headerCSP, consolePolicy)
+	h.Set(headerCSP, policy)
 	h.Set(headerReferrer, "no-referrer")
-	rq.ctx.Response.SetBodyString(body)
+	rq.ctx.Response.SetBodyRaw(body)
 }

@@ -250,14 +250,3 @@ const paramLastEventID = "lastEventId"
 // isLastEventID reports whether a parameter is paramLastEventID or the header's name, in any
 // spelling. This is safe, because the parameter grants no rights.
 func isLastEventID(key string) bool { return plainName(key) == "lasteventid" }
-
-// lastEventID returns the id of the last event that the client has, or "".
-func (q query) lastEventID() (string, error) {
-	var ids query
-	for _, p := range q {
-		if isLastEventID(p.key) {
-			ids = append(ids, param{paramLastEventID, p.value})
-		}
-	}
-	return ids.one(paramLastEventID)
-}

@@ -123,9 +123,7 @@ func TestPatternsMeet(t *testing.T) {
 // TestOwnRoutesAgree checks that no path matches two of Parlor's own patterns, except that those for
 // subscriptions take their paths from those for durable streams.
 func TestOwnRoutesAgree(t *testing.T) {
-	s := new(Server)
-	d := &durableAPI{server: s}
-	table := slices.Concat(s.table(), d.routes(), d.subscriptionRoutes())
+	table := newStubServer(t).table()
 	for i, r := range table {
 		for _, other := range table[:i] {
 			p, err1 := parsePattern(r.pattern, false)
@@ -152,10 +150,7 @@ func FuzzFetchTarget(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	rt, err := newRouter(new(Server).table())
-	if err != nil {
-		f.Fatal(err)
-	}
+	rt := newStubServer(f).router
 	f.Fuzz(func(t *testing.T, uri []byte) {
 		if slices.ContainsFunc(uri, func(c byte) bool { return c <= ' ' || c == 0x7f }) {
 			return // refused with the request line
@@ -170,7 +165,7 @@ func FuzzFetchTarget(f *testing.F) {
 			return
 		}
 		rq := &request{path: p, values: values, target: tg, query: q}
-		path := append([]byte{'/'}, rq.value("rest")...)
+		path := append([]byte{'/'}, rq.rawValue("rest")...)
 		got, err := callTarget(path, tg.query, "kind")
 		if err != nil {
 			return

@@ -1,17 +1,21 @@
 package httpfront
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/httpfront/auth"
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // Route is a route of the program that uses this package. Parlor's own routes keep their paths,
@@ -50,113 +54,23 @@ type handlerSpec struct {
 
 func (h handlerSpec) spec() handlerSpec { return h }
 
-// withRoutes appends the program's routes to the table of Parlor's own, or returns everything that
-// is wrong with them.
-func (s *Server) withRoutes(table []route, routes []Route) ([]route, error) {
-	var bad []error
-	own := len(table)
-	for _, r := range routes {
-		if err := checkRoute(r, table[:own], table[own:]); err != nil {
-			bad = append(bad, fmt.Errorf("route %s %s: %w", r.Method, r.Pattern, err))
-			continue
-		}
-		h := r.Handler.spec()
-		table = append(table, route{
-			method: r.Method, pattern: r.Pattern, about: r.About, answers: h.answers, maxBody: h.maxBody,
-			handle: func(rq *request) error { return h.serve(s, rq) },
-			needs:  r.Needs, program: true, customCode: h.customCode,
-		})
-	}
-	if slices.ContainsFunc(table[own:], isRoot) {
-		table = slices.Concat(slices.DeleteFunc(table[:own:own], isRoot), table[own:])
-	}
-	return table, errors.Join(bad...)
-}
-
-func isRoot(r route) bool { return r.pattern == rootPattern && r.method == fasthttp.MethodGet }
-
-// checkRoute checks a program's route against Parlor's own and against the program's earlier ones.
-func checkRoute(r Route, own, theirs []route) error {
-	switch r.Method {
-	case fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodPatch, fasthttp.MethodDelete:
-	default:
-		return errors.New("the method is not GET, HEAD, POST, PUT, PATCH or DELETE")
-	}
-	if r.Needs > Everything {
-		return fmt.Errorf("there is no right %d for Needs", r.Needs)
-	}
-	p, err := parsePattern(r.Pattern, true)
-	if err != nil {
-		return err
-	}
-	if r.Handler == nil || r.Handler.spec().serve == nil {
-		return errors.New("there is no handler")
-	}
-	if strings.HasPrefix(r.Handler.spec().answers, typeStream) && r.Method != fasthttp.MethodGet {
-		return errors.New("the method of a stream must be GET")
-	}
-	if r.Pattern != rootPattern {
-		if err := checkBeside(p, own); err != nil {
-			return err
-		}
-	}
-	for _, other := range theirs {
-		q, _ := parsePattern(other.pattern, true) // it has been checked
-		switch {
-		case other.pattern == r.Pattern && other.method == r.Method:
-			return errors.New("there is another route with this method and pattern")
-		case other.pattern != r.Pattern && p.overlaps(&q) && !p.narrower(&q) && !q.narrower(&p):
-			return fmt.Errorf("some paths match both this pattern and %s", other.pattern)
-		}
-	}
-	return nil
-}
-
-// checkBeside refuses a pattern that matches paths of Parlor's own routes, unless it is wider than
-// their patterns.
-func checkBeside(p pattern, own []route) error {
-	for _, other := range own {
-		q, err := parsePattern(other.pattern, false)
-		if err != nil {
-			return err
-		}
-		if p.overlaps(&q) && !q.narrower(&p) {
-			return fmt.Errorf("the pattern matches paths of Parlor's own route %s", other.pattern)
-		}
-	}
-	return nil
-}
-
 // Request is a request to a program's route. It is valid until the function that got it returns;
 // the results of its methods stay valid.
-type Request struct {
-	rq     *request
-	values []string // of the pattern's names, decoded
-}
+type Request struct{ rq *request }
 
-// newRequest decodes the path's values. It refuses a path that servers could read in different
-// ways.
+// newRequest refuses a path with values that servers could read in different ways.
 func newRequest(rq *request) (*Request, error) {
-	r := &Request{rq: rq, values: make([]string, 0, len(rq.values))}
 	for _, raw := range rq.values {
-		value, ok := unescape(string(raw), false)
-		if !ok {
+		if _, ok := unescape(string(raw), false); !ok {
 			return nil, errPath
 		}
-		r.values = append(r.values, value)
 	}
-	return r, nil
+	return &Request{rq}, nil
 }
 
 // Path returns the decoded value of {name} or {name...} in the path. It is valid UTF-8, may be
 // empty, and is otherwise not checked. For a name that the pattern does not have, it is empty.
-func (r *Request) Path(name string) string {
-	i := r.rq.path.pattern.index(name)
-	if i < 0 {
-		return ""
-	}
-	return r.values[i]
-}
+func (r *Request) Path(name string) string { return r.rq.pathValue(name) }
 
 // Claims returns the claims of the request's token, or nil without a token. They must not be
 // changed.
@@ -189,7 +103,7 @@ func (r *Request) Header(name string) string {
 			return ""
 		}
 		return r.rq.client.String()
-	case r.rq.checksTokens && isCredential(name):
+	case r.rq.checksTokens && (name == fasthttp.HeaderAuthorization || name == headerToken):
 		return ""
 	}
 	return string(r.rq.ctx.Request.Header.Peek(name))
@@ -214,3 +128,220 @@ func (r *Request) LastEventID() (id string, resume bool) {
 
 // RemoteAddr returns the address of the other end of the connection.
 func (r *Request) RemoteAddr() net.Addr { return r.rq.ctx.RemoteAddr() }
+
+// EventStream answers with an event stream, with the same limits as /connect. It subscribes to what
+// open returns.
+//
+// A room without a kind is of the default kind. Several rooms are always Tagged. If the request
+// sets Closed, it is called when the stream has ended. If the client has a token, the stream ends
+// when the token expires, and belongs to the token's subject unless open sets another user.
+//
+// If open returns an *actors.Refusal or an error of Status, that is the answer. Errors of package
+// actors are answered like those of Rooms.Subscribe, and all others as a fault of the server. After
+// a temporary error the client is told to reconnect.
+func EventStream(open func(*Request) (actors.SubscribeRequest, error)) Handler {
+	if open == nil {
+		return handlerSpec{}
+	}
+	return handlerSpec{answers: typeStream, customCode: true, serve: func(s *Server, rq *request) error {
+		r, err := newRequest(rq)
+		if err != nil {
+			return err
+		}
+		return s.streams.stream(rq, typeStream, func() (actors.SubscribeRequest, error) {
+			req, err := open(r)
+			if err != nil {
+				return req, err
+			}
+			return checkSubscription(req)
+		})
+	}}
+}
+
+// Fetch passes the request to a room and answers with the room's reply. The function call says
+// which room.
+//
+// A room without a kind is of the default kind. Empty fields of the call are filled from the
+// request: method, path and query, headers, Idempotency-Key, and a body of at most actors.MaxBody
+// bytes. With Config.Auth the room does not get the headers that contain tokens; Parlor-User is the
+// token's subject.
+//
+// If call returns an *actors.Refusal or an error of Status, that is the answer. Errors of package
+// actors are answered by their meaning, and all others as a fault of the server.
+func Fetch(call func(*Request) (actors.Call, error)) Handler {
+	if call == nil {
+		return handlerSpec{}
+	}
+	return handlerSpec{answers: typeAny, customCode: true, maxBody: actors.MaxBody, serve: func(s *Server, rq *request) error {
+		r, err := newRequest(rq)
+		if err != nil {
+			return err
+		}
+		c, err := call(r)
+		if err != nil {
+			return err
+		}
+		if c.Room, err = checkRoom(c.Room); err != nil {
+			return err
+		}
+		if c.Target == "" {
+			if c.Target, err = callTarget(rq.target.path, rq.target.query, ""); err != nil {
+				return err
+			}
+		}
+		if err := rq.complete(&c); err != nil {
+			return err
+		}
+		return s.api.call(rq, c, nil)
+	}}
+}
+
+// checkSubscription completes a program's request to subscribe, and refuses an invalid one.
+func checkSubscription(req actors.SubscribeRequest) (actors.SubscribeRequest, error) {
+	if n := len(req.Rooms); n == 0 || n > maxRooms {
+		return req, fmt.Errorf("a stream has 1 to %d rooms, not %d", maxRooms, n)
+	}
+	req.Rooms = slices.Clone(req.Rooms) // the slice belongs to the program
+	for i, room := range req.Rooms {
+		room, err := checkRoom(room)
+		if err != nil {
+			return req, err
+		}
+		req.Rooms[i] = room
+	}
+	if len(req.Rooms) > 1 {
+		req.Framing = actors.Tagged
+	}
+	if req.Client != "" && !validName(req.Client) {
+		return req, errClient
+	}
+	return req, nil
+}
+
+// checkRoom refuses an invalid room, and adds the default kind to one without a kind. A name that
+// looks like an object id is still a name.
+func checkRoom(room persistence.RoomKey) (persistence.RoomKey, error) {
+	if room.Kind == "" {
+		room.Kind = actors.DefaultKind
+	}
+	if err := actors.ParseKind(room.Kind); err != nil {
+		return room, err
+	}
+	_, err := actors.ParseRoom(room.Name)
+	return room, err
+}
+
+// Limits of HTTP, in bytes.
+const (
+	maxHandlerBody   = 64 << 10 // of a request
+	maxHandlerAnswer = 1 << 20  // of an answer's headers and body together
+)
+
+// HTTP answers with what a handler of net/http writes. A request's body has at most 64 KiB. The
+// answer is sent when the handler has returned, so it cannot be a stream. If it is larger than 1
+// MiB, the handler gets an error and the client 500.
+//
+// The request's context ends after Config.RoomTimeout. PathValue has the names of the route's pattern.
+// The server itself sets the CORS headers. With Config.Auth the request does not have the headers
+// that contain tokens; Parlor-User is the token's subject.
+func HTTP(h http.Handler) Handler {
+	if h == nil {
+		return handlerSpec{}
+	}
+	return handlerSpec{answers: typeAny, customCode: true, maxBody: maxHandlerBody, serve: func(s *Server, rq *request) error {
+		ctx, cancel := s.rooms.withTimeout(0)
+		defer cancel()
+		r, err := rq.netHTTP(ctx)
+		if err != nil {
+			return err
+		}
+		w := &answerWriter{header: make(http.Header)}
+		h.ServeHTTP(w, r)
+		reply, err := w.reply()
+		if err != nil {
+			return err
+		}
+		return rq.answerReply(reply)
+	}}
+}
+
+// netHTTP returns the request in the form of net/http. It shares no memory with fasthttp's, because
+// handlers may keep it.
+func (rq *request) netHTTP(ctx context.Context) (*http.Request, error) {
+	if err := checkPath(rq.target.path); err != nil {
+		return nil, err
+	}
+	uri := string(rq.target.path)
+	if len(rq.target.query) > 0 {
+		uri += "?" + string(rq.target.query)
+	}
+	u, err := url.ParseRequestURI(uri)
+	if err != nil {
+		return nil, errPath
+	}
+	h := &rq.ctx.Request.Header
+	body := bytes.Clone(rq.ctx.Request.Body())
+	r := &http.Request{
+		Method: string(h.Method()), URL: u, RequestURI: uri, Host: string(rq.target.host),
+		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
+		Header: rq.header(), Body: http.NoBody, ContentLength: int64(len(body)),
+		RemoteAddr: rq.ctx.RemoteAddr().String(), TLS: rq.ctx.TLSConnectionState(),
+	}
+	r.Header.Del(fasthttp.HeaderHost)
+	if len(body) > 0 {
+		r.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	for _, name := range rq.path.pattern.names {
+		r.SetPathValue(name, rq.pathValue(name))
+	}
+	return r.WithContext(ctx), nil
+}
+
+// errAnswerFull is the error for a handler that writes more than maxHandlerAnswer.
+var errAnswerFull = errors.New("the answer is too large")
+
+// answerWriter stores what a handler writes. Only one goroutine uses it.
+type answerWriter struct {
+	header http.Header // the handler may change it
+	status int         // 0 before WriteHeader
+	sent   http.Header // a copy of header from WriteHeader
+	body   []byte
+	full   bool // the answer was too large
+}
+
+// Header implements http.ResponseWriter.
+func (w *answerWriter) Header() http.Header { return w.header }
+
+// WriteHeader implements http.ResponseWriter. It ignores informational statuses, and every call
+// after the first.
+func (w *answerWriter) WriteHeader(status int) {
+	if w.status == 0 && (status < 100 || status >= 200) {
+		w.status, w.sent = status, w.header.Clone()
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (w *answerWriter) Write(b []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	switch {
+	case w.status == http.StatusNoContent, w.status == http.StatusNotModified:
+		return 0, http.ErrBodyNotAllowed
+	case w.full, len(w.body)+len(b) > maxHandlerAnswer:
+		w.full = true
+		return 0, errAnswerFull
+	}
+	w.body = append(w.body, b...)
+	return len(b), nil
+}
+
+// reply returns the handler's answer.
+func (w *answerWriter) reply() (actors.Reply, error) {
+	w.WriteHeader(http.StatusOK)
+	if _, size := headerSize(w.sent); w.full || size+len(w.body) > maxHandlerAnswer {
+		return actors.Reply{}, errHandlerAnswer
+	}
+	if len(w.body) > 0 && w.sent.Get(fasthttp.HeaderContentType) == "" && w.sent.Get(fasthttp.HeaderContentEncoding) == "" {
+		w.sent.Set(fasthttp.HeaderContentType, http.DetectContentType(w.body))
+	}
+	return actors.Reply{Status: w.status, Header: w.sent, Body: w.body}, nil
+}

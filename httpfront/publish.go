@@ -1,10 +1,10 @@
 package httpfront
 
 import (
-	"context"
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
@@ -15,33 +15,33 @@ import (
 )
 
 // broadcast publishes the body to a room, and answers after the commit.
-func (s *Server) broadcast(rq *request) error {
+func (a *roomAPI) broadcast(rq *request) error {
 	p, err := publication(rq)
 	if err != nil {
 		return err
 	}
-	if err := s.authorize(rq, accessPublish, p.Room); err != nil {
+	if err := a.auth.authorize(rq, accessPublish, p.Room); err != nil {
 		return err
 	}
-	if err := s.limitSender(rq); err != nil {
+	if err := a.limits.limitSender(rq); err != nil {
 		return err
 	}
 	if p.Body, p.Stamped, err = parseBody(rq.ctx.Request.Body()); err != nil {
 		return err
 	}
-	limit := s.cfg.Patience
+	var codeTime time.Duration
 	if p.Room.Kind != actors.DefaultKind { // it has code that looks at the message
-		limit += s.callLimit(p.Room.Kind)
+		codeTime = a.rooms.callLimit(p.Room.Kind)
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, limit)
+	ctx, cancel := a.rooms.withTimeout(codeTime)
 	defer cancel()
-	if p.Room, err = s.resolveRoom(ctx, p.Room); err != nil {
+	if p.Room, err = a.rooms.resolve(ctx, p.Room); err != nil {
 		return attemptError{err: err}
 	}
-	if err := s.limitRoom(p.Room); err != nil {
+	if err := a.limits.limitRoom(p.Room); err != nil {
 		return err
 	}
-	receipt, err := s.rooms.Publish(ctx, p)
+	receipt, err := a.rooms.Publish(ctx, p)
 	if err != nil {
 		return attemptError{err: err, keyed: p.Key != ""}
 	}
@@ -67,31 +67,35 @@ func publication(rq *request) (actors.Publication, error) {
 	if p.Room, err = rq.query.room(); err != nil {
 		return p, err
 	}
-	if p.Event, err = eventName(rq.query); err != nil {
-		return p, err
-	}
-	if p.Client, err = rq.query.client(); err != nil {
-		return p, err
-	}
-	if p.User, err = rq.query.user(); err != nil {
-		return p, err
+	q := queryReader{query: rq.query}
+	p.Event, p.Client, p.User = q.event(), q.client(), q.user()
+	if q.err != nil {
+		return p, q.err
 	}
 	p.Key, err = idempotencyKey(h)
 	return p, err
 }
 
-// eventName returns the event name in the query, or "".
-func eventName(q query) (string, error) {
-	name, err := q.one("event")
+// event returns the event name, or "".
+func (q *queryReader) event() string {
+	name := q.text("event")
 	switch {
-	case err != nil || name == "":
-		return "", err
+	case name == "":
 	case !sse.ValidName(name):
-		return "", errEvent
+		q.fail(errEvent)
 	case sse.Reserved(name):
-		return "", errReservedEvent
+		q.fail(errReservedEvent)
 	}
-	return strings.Clone(name), nil
+	return strings.Clone(name)
+}
+
+// user returns the user to whom a message is sent, or "" for all.
+func (q *queryReader) user() string {
+	user := q.text("user")
+	if len(user) > actors.MaxUserLen {
+		q.fail(paramRefused("user", "is at most "+strconv.Itoa(actors.MaxUserLen)+" bytes long"))
+	}
+	return strings.Clone(user)
 }
 
 // idempotencyKey returns the header Idempotency-Key, or "".
@@ -169,4 +173,12 @@ func parseBody(src []byte) (body []byte, stamped bool, err error) {
 		err = jsonRefused(string(why))
 	}
 	return body, stamped, err
+}
+
+// isJSON reports whether a Content-Type is application/json or ends with +json, such as
+// application/cloudevents+json.
+func isJSON(contentType string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
+	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
+	return mediaType == typeJSON || strings.HasSuffix(mediaType, "+json")
 }

@@ -159,12 +159,12 @@ func TestAnswerLost(t *testing.T) {
 	}
 }
 
-func TestPublishPatience(t *testing.T) {
+func TestPublishTimeout(t *testing.T) {
 	rooms := &fakeRooms{publish: func(ctx context.Context, _ actors.Publication) (actors.Receipt, error) {
 		<-ctx.Done()
 		return actors.Receipt{}, ctx.Err()
 	}}
-	_, addr := start(t, rooms, func(c *httpfront.Config) { c.Patience = 10 * time.Millisecond })
+	_, addr := start(t, rooms, func(c *httpfront.Config) { c.RoomTimeout = 10 * time.Millisecond })
 	if r := roundTrip(t, addr, post("/broadcast", "", "{}")); r.status != 504 || r.code(t) != "outcome_unknown" {
 		t.Errorf("got %d %s", r.status, r.body)
 	}

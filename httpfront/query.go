@@ -2,11 +2,11 @@ package httpfront
 
 import (
 	"bytes"
+	"errors"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -79,12 +79,7 @@ func (q query) all(key string) []string {
 
 // has reports whether the query has a parameter, even an empty one.
 func (q query) has(key string) bool {
-	for _, p := range q {
-		if p.key == key {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(q, func(p param) bool { return p.key == key })
 }
 
 // one returns the value of a parameter, or "". It refuses a parameter that occurs twice, because
@@ -114,6 +109,59 @@ const (
 func validName(s string) bool {
 	_, err := actors.ParseRoom(s)
 	return err == nil
+}
+
+// queryReader reads several parameters of a query and keeps the first error. Check err before you use
+// the results.
+type queryReader struct {
+	query
+	err error
+}
+
+// fail records an error, unless there is one already. It ignores nil.
+func (q *queryReader) fail(err error) {
+	if q.err == nil {
+		q.err = err
+	}
+}
+
+// text returns a parameter that may occur once, or "".
+func (q *queryReader) text(key string) string {
+	value, err := q.one(key)
+	q.fail(err)
+	return value
+}
+
+// choice returns a parameter that is empty or one of the values. The text want describes them.
+func (q *queryReader) choice(key, want string, values ...string) string {
+	value := q.text(key)
+	if value != "" && !slices.Contains(values, value) {
+		q.fail(paramRefused(key, want))
+	}
+	return value
+}
+
+// number returns a parameter that is a whole number from 0 to limit. If it is missing or empty, the
+// result is absent.
+func (q *queryReader) number(key string, limit, absent int) int {
+	text := q.text(key)
+	if text == "" {
+		return absent
+	}
+	n, err := strconv.ParseUint(text, 10, 31)
+	if err != nil || n > uint64(limit) {
+		q.fail(paramRefused(key, "is a whole number from 0 to "+strconv.Itoa(limit)))
+	}
+	return int(n)
+}
+
+// client returns the client's id, or "".
+func (q *queryReader) client() string {
+	client := q.text("client")
+	if client != "" && !validName(client) {
+		q.fail(errClient)
+	}
+	return strings.Clone(client)
 }
 
 // kind returns the kind of room in the query, or the default kind. The kind may not exist.
@@ -169,7 +217,7 @@ func (q query) rooms() ([]persistence.RoomKey, error) {
 }
 
 // roomKey returns the room for a name or any other text; an empty one means the default room. A
-// name of 64 hexadecimal digits is an object id, which resolveRoom looks up later. The name is
+// name of 64 hexadecimal digits is an object id, which roomClient.resolve looks up later. The name is
 // cloned, because rooms outlive the request.
 func roomKey(kind, text string) (persistence.RoomKey, error) {
 	name := strings.Clone(text)
@@ -185,106 +233,19 @@ func roomKey(kind, text string) (persistence.RoomKey, error) {
 		room, err = actors.ParseRoom(name)
 	}
 	room.Kind = kind
-	if err == nil && looksLikeID(name) {
-		err = checkID(kind, name)
+	if err != nil || !looksLikeID(name) {
+		return room, err
 	}
-	return room, err
-}
-
-// client returns the client's id in the query, or "".
-func (q query) client() (string, error) {
-	client, err := q.one("client")
-	if err != nil {
-		return "", err
-	}
-	if client != "" && !validName(client) {
-		return "", errClient
-	}
-	return strings.Clone(client), nil
-}
-
-// number returns a parameter that is a whole number from 0 to limit. If it is missing or empty, the
-// result is absent.
-func (q query) number(key string, limit, absent int) (int, error) {
-	text, err := q.one(key)
-	if err != nil || text == "" {
-		return absent, err
-	}
-	n, err := strconv.ParseUint(text, 10, 31)
-	if err != nil || n > uint64(limit) {
-		return 0, paramRefused(key, "is a whole number from 0 to "+strconv.Itoa(limit))
-	}
-	return int(n), nil
-}
-
-// seconds returns a parameter that is a whole number of seconds.
-func (q query) seconds(key string, limit int) (time.Duration, error) {
-	n, err := q.number(key, limit, 0)
-	return time.Duration(n) * time.Second, err
-}
-
-// framing returns the framing of a stream with that many rooms. Without the parameter format, one
-// room has the framing single.
-func (q query) framing(rooms int, single actors.Framing) (actors.Framing, error) {
-	format, err := q.one("format")
-	if err != nil {
-		return 0, err
-	}
-	f := single
-	switch format {
-	case "":
-		if rooms > 1 && single == actors.Named {
-			f = actors.Tagged
-		}
-	case "named":
-		f = actors.Named
-	case "plain":
-		f = actors.Plain
-	case "tagged":
-		f = actors.Tagged
-	default:
-		return 0, paramRefused("format", "is named, plain or tagged")
-	}
-	if rooms > 1 && f != actors.Tagged {
-		return 0, errOneRoom
-	}
-	return f, nil
-}
-
-// presence reports whether the stream shall have events for clients that come and go.
-func (q query) presence() (bool, error) {
-	switch text, err := q.one("presence"); {
+	switch err := persistence.CheckObjectID(kind, name); {
+	case errors.Is(err, persistence.ErrIDForged):
+		return room, errIDForged
 	case err != nil:
-		return false, err
-	case text == "", text == "off":
-		return false, nil
-	case text == "on":
-		return true, nil
+		return room, errIDForm
 	}
-	return false, paramRefused("presence", "is on or off")
+	return room, nil
 }
 
-// user returns the user to whom a message is sent, or "" for all.
-func (q query) user() (string, error) {
-	user, err := q.one("user")
-	switch {
-	case err != nil:
-		return "", err
-	case len(user) > actors.MaxUserLen:
-		return "", paramRefused("user", "is at most "+strconv.Itoa(actors.MaxUserLen)+" bytes long")
-	}
-	return strings.Clone(user), nil
-}
-
-// heartbeatEvent reports whether heartbeats shall be events instead of comments.
-func (q query) heartbeatEvent() (bool, error) {
-	switch text, err := q.one("heartbeat"); {
-	case err != nil:
-		return false, err
-	case text == "":
-		return false, nil
-	case text == "event":
-		return true, nil
-	}
-	return false, paramRefused("heartbeat", "is event, or is left out")
+// looksLikeID reports whether a room's name has the form of an object id, valid or not.
+func looksLikeID(name string) bool {
+	return len(name) == 64 && strings.Trim(name, "0123456789abcdefABCDEF") == ""
 }

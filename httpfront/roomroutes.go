@@ -14,89 +14,80 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// listRooms answers with a page of the rooms that are awake on this node.
-func (s *Server) listRooms(rq *request) error {
-	limit, err := rq.query.number("limit", pageMax, pageDefault)
-	if err != nil {
-		return err
+// roomAPI answers the requests about rooms that are not streams. It never changes.
+type roomAPI struct {
+	rooms  *roomClient
+	auth   *authorizer
+	limits *limits
+}
+
+// withRoom returns a handler for the room in the path. It checks that the client has the access that
+// it wants, and calls do with the resolved room and the timeout of requests to rooms.
+func (a *roomAPI) withRoom(do func(context.Context, *request, persistence.RoomKey) error, wants ...access) func(*request) error {
+	return func(rq *request) error {
+		room, err := rq.pathRoom()
+		if err != nil {
+			return err
+		}
+		for _, want := range wants {
+			if err := a.auth.authorize(rq, want, room); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := a.rooms.withTimeout(0)
+		defer cancel()
+		if room, err = a.rooms.resolve(ctx, room); err != nil {
+			return err
+		}
+		return do(ctx, rq, room)
 	}
-	after, err := rq.query.one("after")
-	if err != nil {
-		return err
+}
+
+// listRooms answers with a page of the rooms that are awake on this node.
+func (a *roomAPI) listRooms(rq *request) error {
+	q := queryReader{query: rq.query}
+	limit, after := q.number("limit", pageMax, pageDefault), q.text("after")
+	if q.err != nil {
+		return q.err
 	}
 	if name, kind, found := strings.Cut(after, ","); after != "" && !validName(name) || found && !validName(kind) {
 		return paramRefused("after", "is the name of a room, or NAME,KIND")
 	}
-	rooms, next := s.rooms.Rooms(after, max(1, limit))
+	rooms, next := a.rooms.Rooms.Rooms(after, max(1, limit))
 	if rooms == nil {
 		rooms = []actors.RoomInfo{}
-	}
-	var kinds []string
-	if known, ok := s.rooms.(interface{ Kinds() []string }); ok {
-		kinds = known.Kinds()
 	}
 	return rq.answer(struct {
 		Rooms []actors.RoomInfo `json:"rooms"`
 		Next  string            `json:"next"`
 		Kinds []string          `json:"kinds,omitempty"`
-	}{rooms, next, kinds})
+	}{rooms, next, a.rooms.kindNames()})
 }
 
 // room answers with the description of a room.
-func (s *Server) room(rq *request) error {
-	room, err := rq.pathRoom()
+func (a *roomAPI) room(ctx context.Context, rq *request, room persistence.RoomKey) error {
+	info, err := a.rooms.Info(ctx, room)
 	if err != nil {
 		return err
 	}
-	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
-		info, err := s.rooms.Info(ctx, room)
-		if err != nil {
-			return err
-		}
-		return rq.answer(info)
-	}, accessSubscribe)
+	return rq.answer(info)
 }
 
 // history answers with the messages that a room keeps, oldest first.
-func (s *Server) history(rq *request) error {
-	room, err := rq.pathRoom()
+func (a *roomAPI) history(ctx context.Context, rq *request, room persistence.RoomKey) error {
+	if err := a.rooms.admit(ctx, room, rq.user()); err != nil {
+		return err
+	}
+	body, err := readInMemory(a.limits.guard, func() ([]byte, int, error) {
+		records, err := a.rooms.History(ctx, room)
+		body := appendHistory(nil, room, records)
+		return body, len(body), err
+	})
 	if err != nil {
 		return err
 	}
-	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
-		if err := s.admit(ctx, rq, room); err != nil {
-			return err
-		}
-		body, err := readInMemory(s.cfg.Guard, func() ([]byte, int, error) {
-			records, err := s.rooms.History(ctx, room)
-			body := appendHistory(nil, room, records)
-			return body, len(body), err
-		})
-		if err != nil {
-			return err
-		}
-		rq.answerJSON(body)
-		return nil
-	}, accessSubscribe)
-}
-
-// admitter has a method that a Rooms may have in addition, as an actors.System does.
-type admitter interface {
-	// Admit returns an error if the room's own code does not let the user read the room.
-	Admit(ctx context.Context, room persistence.RoomKey, user string) error
-}
-
-// admit asks the room's own code whether the client may see what a stream would show it.
-func (s *Server) admit(ctx context.Context, rq *request, room persistence.RoomKey) error {
-	rooms, ok := s.rooms.(admitter)
-	if !ok {
-		return nil
-	}
-	user := ""
-	if rq.claims != nil {
-		user = rq.claims.Subject
-	}
-	return rooms.Admit(ctx, room, user)
+	rq.answerJSON(body)
+	return nil
 }
 
 func appendHistory(dst []byte, room persistence.RoomKey, records []persistence.Record) []byte {
@@ -130,7 +121,7 @@ const (
 
 // createRoom creates a room without a name. If the client does not get the answer, it can simply
 // try again: the first room is never used.
-func (s *Server) createRoom(rq *request) error {
+func (a *roomAPI) createRoom(rq *request) error {
 	h := &rq.ctx.Request.Header
 	// An HTML form of another site cannot send JSON, and its scripts need a preflight.
 	if contentType := h.ContentType(); len(contentType) > 0 && !isJSON(string(contentType)) {
@@ -143,15 +134,15 @@ func (s *Server) createRoom(rq *request) error {
 	if err != nil {
 		return err
 	}
-	if err := s.authorize(rq, accessPublish, persistence.RoomKey{Kind: kind, Name: allRooms}); err != nil {
+	if err := a.auth.authorize(rq, accessPublish, persistence.RoomKey{Kind: kind, Name: allRooms}); err != nil {
 		return err
 	}
-	if err := s.limitSender(rq); err != nil {
+	if err := a.limits.limitSender(rq); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Patience)
+	ctx, cancel := a.rooms.withTimeout(0)
 	defer cancel()
-	room, err := s.rooms.Create(ctx, kind)
+	room, err := a.rooms.Create(ctx, kind)
 	if err != nil {
 		return err
 	}
@@ -182,22 +173,16 @@ func isEmptyObject(body []byte) bool {
 const maxListed = 1000
 
 // subscribers answers with the streams of a room.
-func (s *Server) subscribers(rq *request) error {
-	room, err := rq.pathRoom()
+func (a *roomAPI) subscribers(ctx context.Context, rq *request, room persistence.RoomKey) error {
+	if err := a.rooms.admit(ctx, room, rq.user()); err != nil {
+		return err
+	}
+	list, total, err := a.rooms.Subscribers(ctx, room)
 	if err != nil {
 		return err
 	}
-	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
-		if err := s.admit(ctx, rq, room); err != nil {
-			return err
-		}
-		list, total, err := s.rooms.Subscribers(ctx, room)
-		if err != nil {
-			return err
-		}
-		rq.answerJSON(appendSubscribers(nil, room, list[:min(len(list), maxListed)], total))
-		return nil
-	}, accessPresence)
+	rq.answerJSON(appendSubscribers(nil, room, list[:min(len(list), maxListed)], total))
+	return nil
 }
 
 func appendSubscribers(dst []byte, room persistence.RoomKey, list []actors.Subscriber, total int) []byte {
@@ -220,25 +205,35 @@ func appendSubscribers(dst []byte, room persistence.RoomKey, list []actors.Subsc
 }
 
 // disconnect ends a client's streams of a room, and answers with their number.
-func (s *Server) disconnect(rq *request) error {
-	room, err := rq.pathRoom()
+func (a *roomAPI) disconnect(ctx context.Context, rq *request, room persistence.RoomKey) error {
+	client := rq.pathValue("client")
+	if !validName(client) {
+		return errClient
+	}
+	n, err := a.rooms.Disconnect(ctx, room, client)
 	if err != nil {
 		return err
 	}
-	client, ok := unescape(string(rq.value("client")), false)
-	if !ok || !validName(client) {
-		return errClient
+	body := appendString([]byte(`{"success":true,"room":`), room.Name)
+	body = appendString(append(body, `,"kind":`...), room.Kind)
+	body = appendString(append(body, `,"client":`...), client)
+	body = strconv.AppendInt(append(body, `,"disconnected":`...), int64(n), 10)
+	rq.answerJSON(append(body, '}'))
+	return nil
+}
+
+// pathRoom returns the room in the request's path.
+func (rq *request) pathRoom() (persistence.RoomKey, error) {
+	kind, err := rq.query.kind()
+	if err != nil {
+		return persistence.RoomKey{}, err
 	}
-	return s.visit(rq, room, func(ctx context.Context, room persistence.RoomKey) error {
-		n, err := s.rooms.Disconnect(ctx, room, client)
-		if err != nil {
-			return err
-		}
-		body := appendString([]byte(`{"success":true,"room":`), room.Name)
-		body = appendString(append(body, `,"kind":`...), room.Kind)
-		body = appendString(append(body, `,"client":`...), client)
-		body = strconv.AppendInt(append(body, `,"disconnected":`...), int64(n), 10)
-		rq.answerJSON(append(body, '}'))
-		return nil
-	}, accessPresence, accessPublish)
+	name := rq.pathValue("room")
+	if name == "" {
+		return persistence.RoomKey{}, errRoom
+	}
+	if isUnset(name) {
+		return persistence.RoomKey{}, paramRefused("{room}", "is "+name+": the variable in your program probably has no value")
+	}
+	return roomKey(kind, name)
 }

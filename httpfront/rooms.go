@@ -2,7 +2,12 @@ package httpfront
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/persistence"
@@ -79,4 +84,95 @@ type Stream interface {
 
 	// Cancel ends the stream in place of Attach.
 	Cancel()
+}
+
+// roomClient is how handlers reach the rooms. It adds timeouts, object ids and the optional methods
+// to a Rooms. It never changes.
+type roomClient struct {
+	Rooms
+	ctx     context.Context // for all requests; ends when Shutdown's time is over
+	timeout time.Duration
+}
+
+// withTimeout returns the context for a request to a room whose code may run for codeTime.
+func (rc *roomClient) withTimeout(codeTime time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(rc.ctx, rc.timeout+codeTime)
+}
+
+// resolve returns the room for a valid kind and name. If the name is an object id, the result
+// has the name that the room was created with. Errors are errKind and those of Rooms.Find.
+func (rc *roomClient) resolve(ctx context.Context, room persistence.RoomKey) (persistence.RoomKey, error) {
+	if !rc.HasKind(room.Kind) {
+		return room, rc.unknownKind(room.Kind)
+	}
+	if persistence.CheckObjectID(room.Kind, room.Name) != nil {
+		return room, nil
+	}
+	found, err := rc.Find(ctx, room.Kind, room.Name)
+	if err != nil && isTimeout(err) {
+		// The request itself has not begun, so its outcome is known.
+		err = fmt.Errorf("find %s: %w: %w", room, actors.ErrUnavailable, err)
+	}
+	return found, err
+}
+
+// resolveAll resolves the rooms of a stream in place. It refuses a stream that has the same room
+// twice, by name or by object id.
+func (rc *roomClient) resolveAll(ctx context.Context, rooms []persistence.RoomKey) error {
+	for i, room := range rooms {
+		room, err := rc.resolve(ctx, room)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(rooms[:i], room) {
+			return errSameRoom
+		}
+		rooms[i] = room
+	}
+	return nil
+}
+
+// callLimit returns how long a room's code may run for one request, in addition to the time that it
+// takes to reach the room. It is zero if Rooms does not know.
+func (rc *roomClient) callLimit(kind string) time.Duration {
+	if rooms, ok := rc.Rooms.(interface{ CallLimit(string) time.Duration }); ok {
+		return rooms.CallLimit(kind)
+	}
+	return 0
+}
+
+// kindNames returns the kinds whose rooms clients can reach, or nil if Rooms does not know.
+func (rc *roomClient) kindNames() []string {
+	if rooms, ok := rc.Rooms.(interface{ Kinds() []string }); ok {
+		return rooms.Kinds()
+	}
+	return nil
+}
+
+// unknownKind is the answer for a kind that clients cannot reach. If other nodes have it, as during
+// an update of the cluster, the client should try again.
+func (rc *roomClient) unknownKind(kind string) error {
+	if rooms, ok := rc.Rooms.(interface{ CheckKind(string) error }); ok {
+		if err := rooms.CheckKind(kind); errors.Is(err, actors.ErrUnavailable) {
+			return err
+		}
+	}
+	if names := rc.kindNames(); names != nil {
+		return errKind.withMessage("There is no such kind of room. Kinds here: " + strings.Join(names, ", ") + ".")
+	}
+	return errKind
+}
+
+// admitter has a method that a Rooms may have in addition, as an actors.System does.
+type admitter interface {
+	// Admit returns an error if the room's own code does not let the user read the room.
+	Admit(ctx context.Context, room persistence.RoomKey, user string) error
+}
+
+// admit asks the room's own code whether the user may see what a stream would show.
+func (rc *roomClient) admit(ctx context.Context, room persistence.RoomKey, user string) error {
+	if rooms, ok := rc.Rooms.(admitter); ok {
+		return rooms.Admit(ctx, room, user)
+	}
+	return nil
 }

@@ -1,13 +1,15 @@
 package httpfront
 
 import (
-	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/actors/durable"
 )
 
 // route is one row of the table of routes.
@@ -29,201 +31,154 @@ type route struct {
 // table returns Parlor's own routes. GET also answers HEAD.
 func (s *Server) table() []route {
 	get, post := fasthttp.MethodGet, fasthttp.MethodPost
+	api := &s.api
 	table := []route{
-		{method: get, pattern: "/connect", handle: s.connect, query: streamParams, about: "Server-Sent Events connection endpoint", answers: typeStream},
-		{method: post, pattern: "/broadcast", handle: s.broadcast, query: broadcastParams, about: "Broadcast messages to all connected clients", answers: typeJSON},
-		{method: get, pattern: "/events", handle: s.events, query: streamParams, about: "Server-Sent Events without event names, for onmessage", answers: typeStreamUTF8},
-		{method: get, pattern: "/rooms", handle: s.listRooms, query: roomListParams, needs: Everything, about: "Rooms awake on this node", answers: typeJSON},
-		{method: post, pattern: "/rooms", handle: s.createRoom, query: roomParams, about: "A new room without a name", answers: typeJSON},
-		{method: get, pattern: "/rooms/{room}", handle: s.room, query: roomParams, about: "One room: its object id, position and connection count", answers: typeJSON},
-		{method: get, pattern: "/rooms/{room}/history", handle: s.history, query: roomParams, about: "The messages that a room keeps", answers: typeJSON},
-		{method: get, pattern: "/rooms/{room}/subscribers", handle: s.subscribers, query: roomParams, about: "The streams of a room", answers: typeJSON},
-		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}/subscribers/{client}", handle: s.disconnect, query: roomParams, about: "End a client's streams of a room", answers: typeJSON},
-		{method: get, pattern: "/members", handle: s.members, needs: Everything, about: "The ring: its members and version", answers: typeJSON},
-		{method: get, pattern: "/health", handle: s.health, public: true, probe: true, about: "Liveness and statistics", answers: typeJSON},
-		{method: get, pattern: "/kafka/status", handle: s.kafkaStatus, public: true, about: "Whether Kafka can be reached, as producer and as consumer", answers: typeJSON},
-		{method: get, pattern: "/ready", handle: s.readiness, public: true, probe: true, about: "Readiness for load balancers", answers: typeJSON},
-		{method: get, pattern: rootPattern, handle: s.root, public: true, answers: typeJSON},
+		{method: get, pattern: "/connect", handle: s.streams.connect(actors.Named), query: streamParams, about: "Server-Sent Events connection endpoint", answers: typeStream},
+		{method: post, pattern: "/broadcast", handle: api.broadcast, query: broadcastParams, about: "Broadcast messages to all connected clients", answers: typeJSON},
+		{method: get, pattern: "/events", handle: s.streams.connect(actors.Plain), query: streamParams, about: "Server-Sent Events without event names, for onmessage", answers: typeStreamUTF8},
+		{method: get, pattern: "/rooms", handle: api.listRooms, query: roomListParams, needs: Everything, about: "Rooms awake on this node", answers: typeJSON},
+		{method: post, pattern: "/rooms", handle: api.createRoom, query: roomParams, about: "A new room without a name", answers: typeJSON},
+		{method: get, pattern: "/rooms/{room}", handle: api.withRoom(api.room, accessSubscribe), query: roomParams, about: "One room: its object id, position and connection count", answers: typeJSON},
+		{method: get, pattern: "/rooms/{room}/history", handle: api.withRoom(api.history, accessSubscribe), query: roomParams, about: "The messages that a room keeps", answers: typeJSON},
+		{method: get, pattern: "/rooms/{room}/subscribers", handle: api.withRoom(api.subscribers, accessPresence), query: roomParams, about: "The streams of a room", answers: typeJSON},
+		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}/subscribers/{client}", handle: api.withRoom(api.disconnect, accessPresence, accessPublish), query: roomParams, about: "End a client's streams of a room", answers: typeJSON},
+		{method: get, pattern: "/members", handle: s.status.members, needs: Everything, about: "The ring: its members and version", answers: typeJSON},
+		{method: get, pattern: "/health", handle: s.status.answerHealth, public: true, probe: true, about: "Liveness and statistics", answers: typeJSON},
+		{method: get, pattern: "/kafka/status", handle: s.status.kafkaStatus, public: true, about: "Whether Kafka can be reached, as producer and as consumer", answers: typeJSON},
+		{method: get, pattern: "/ready", handle: s.status.answerReady, public: true, probe: true, about: "Readiness for load balancers", answers: typeJSON},
+		{method: get, pattern: rootPattern, handle: s.status.root, public: true, answers: typeJSON},
 	}
+	durableRoutes := s.durableRoutes()
 	if s.cfg.Auth != nil && s.cfg.Tickets != nil {
+		tickets := &ticketAPI{roomAPI: s.api}
+		if durableRoutes != nil {
+			tickets.lasting, _ = s.cfg.Tickets.(lastingTickets)
+		}
 		table = append(table, route{
-			method: post, pattern: "/ticket", handle: s.ticket, query: ticketParams, needs: Authenticated,
+			method: post, pattern: "/ticket", handle: tickets.issue, query: ticketParams, needs: Authenticated,
 			about: "A ticket for the URL of one stream, in exchange for a token", answers: typeJSON,
 		})
 	}
-	return slices.Concat(table, s.fetchRoutes(), consoleRoutes())
-}
-
-// rootPattern is the only one of Parlor's patterns that a program may replace.
-const rootPattern = "/"
-
-// fetchRoutes returns the routes whose requests go to the rooms' own code.
-func (s *Server) fetchRoutes() []route {
-	var routes []route
 	about := "Requests of any method that the room itself answers"
 	for _, pattern := range []string{"/rooms/{room}/fetch/{rest...}", "/rooms/{room}/fetch"} {
-		for _, method := range []string{
-			fasthttp.MethodGet, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodPatch, fasthttp.MethodDelete,
-		} {
-			routes = append(routes, route{
-				method: method, pattern: pattern, handle: s.fetch, about: about, answers: typeAny,
+		for _, method := range []string{get, post, fasthttp.MethodPut, fasthttp.MethodPatch, fasthttp.MethodDelete} {
+			table = append(table, route{
+				method: method, pattern: pattern, handle: api.fetch, about: about, answers: typeAny,
 				maxBody: actors.MaxBody, customCode: true,
 			})
 			about = ""
 		}
 	}
+	return slices.Concat(table, consoleRoutes(), durableRoutes)
+}
+
+// durableRoutes returns the routes of Durable Streams. It returns nil if the program has no such rooms,
+// or has routes of its own at their paths.
+func (s *Server) durableRoutes() (routes []route) {
+	taken := func(r Route) bool { return strings.HasPrefix(r.Pattern, strings.TrimSuffix(durablePath, "/")) }
+	if !s.rooms.HasKind(durable.KindName) || slices.ContainsFunc(s.cfg.Routes, taken) {
+		return nil
+	}
+	d := &durableAPI{rooms: s.rooms, auth: s.auth, limits: s.limits, streams: s.streams, metrics: s.metrics}
+	// The list is not part of the protocol, so a program may have its path.
+	if !slices.ContainsFunc(s.cfg.Routes, func(r Route) bool { return r.Pattern == "/streams" }) {
+		routes = append(routes, route{
+			method: fasthttp.MethodGet, pattern: "/streams", handle: d.listStreams, query: streamListParams, needs: Everything,
+			about: "Paths of the Durable Streams", answers: typeJSON,
+		})
+	}
+	for _, method := range []string{
+		fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete,
+	} {
+		r := route{method: method, pattern: durablePath + "{path...}", handle: d.forward, answers: typeAny, maxBody: actors.MaxBody, customCode: true}
+		if method == fasthttp.MethodGet {
+			r.handle, r.answers = d.read, typeStream // or the data itself
+			r.about = "Durable Streams: append with POST, and read from any offset"
+		}
+		routes = append(routes, r)
+	}
+	if s.rooms.HasKind(durable.SubscriptionKind) {
+		routes = append(routes, d.subscriptionRoutes()...)
+	}
 	return routes
 }
 
-// path is a pattern with its methods.
-type path struct {
-	pattern pattern
-	methods map[string]action
-	allow   string // the value of the header Allow
-	probe   bool   // see route
+// rootPattern is the only one of Parlor's patterns that a program may replace.
+const rootPattern = "/"
 
-	corsMethods string // the methods that a preflight allows
-}
-
-// action is one method of a path.
-type action struct {
-	route
-	params parameters
-	stream bool // the answer is an event stream
-}
-
-// router finds the path of a request. It never changes.
-type router struct {
-	exact    map[string]*path
-	patterns []*path // a narrower pattern comes before those that cover it
-}
-
-// newRouter returns the router for a table of routes.
-func newRouter(table []route) (router, error) {
-	rt := router{exact: make(map[string]*path)}
-	byText := make(map[string]*path)
-	for _, r := range table {
-		p, ok := byText[r.pattern]
-		if !ok {
-			form, err := parsePattern(r.pattern, r.program)
-			if err != nil {
-				return rt, err
-			}
-			p = &path{pattern: form, methods: make(map[string]action)}
-			byText[r.pattern] = p
-			if form.exact() {
-				rt.exact[r.pattern] = p
-			} else {
-				rt.patterns = append(rt.patterns, p)
-			}
+// withRoutes appends the program's routes to the table of Parlor's own, or returns everything that
+// is wrong with them.
+func (s *Server) withRoutes(table []route, routes []Route) ([]route, error) {
+	var bad []error
+	own := len(table)
+	for _, r := range routes {
+		if err := checkRoute(r, table[:own], table[own:]); err != nil {
+			bad = append(bad, fmt.Errorf("route %s %s: %w", r.Method, r.Pattern, err))
+			continue
 		}
-		p.add(r)
+		h := r.Handler.spec()
+		table = append(table, route{
+			method: r.Method, pattern: r.Pattern, about: r.About, answers: h.answers, maxBody: h.maxBody,
+			handle: func(rq *request) error { return h.serve(s, rq) },
+			needs:  r.Needs, program: true, customCode: h.customCode,
+		})
 	}
-	slices.SortStableFunc(rt.patterns, func(a, b *path) int {
-		return cmp.Or(a.pattern.compare(&b.pattern), strings.Compare(a.pattern.text, b.pattern.text))
-	})
-	for _, p := range byText {
-		p.finish()
+	if slices.ContainsFunc(table[own:], isRoot) {
+		table = slices.Concat(slices.DeleteFunc(table[:own:own], isRoot), table[own:])
 	}
-	return rt, nil
+	return table, errors.Join(bad...)
 }
 
-// add adds a method. GET also answers HEAD, unless there is a route for HEAD. A program's stream
-// has no HEAD, because opening it may have effects.
-func (p *path) add(r route) {
-	stream := strings.HasPrefix(r.answers, typeStream)
-	a := action{route: r, params: parametersOf(r), stream: stream}
-	p.allowMethod(r.method)
-	p.methods[r.method] = a
-	if r.method == fasthttp.MethodGet && (!stream || !r.program) {
-		if _, ok := p.methods[fasthttp.MethodHead]; !ok {
-			p.allowMethod(fasthttp.MethodHead)
-			p.methods[fasthttp.MethodHead] = a
+func isRoot(r route) bool { return r.pattern == rootPattern && r.method == fasthttp.MethodGet }
+
+// checkRoute checks a program's route against Parlor's own and against the program's earlier ones.
+func checkRoute(r Route, own, theirs []route) error {
+	switch r.Method {
+	case fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPost, fasthttp.MethodPut, fasthttp.MethodPatch, fasthttp.MethodDelete:
+	default:
+		return errors.New("the method is not GET, HEAD, POST, PUT, PATCH or DELETE")
+	}
+	if r.Needs > Everything {
+		return fmt.Errorf("there is no right %d for Needs", r.Needs)
+	}
+	p, err := parsePattern(r.Pattern, true)
+	if err != nil {
+		return err
+	}
+	if r.Handler == nil || r.Handler.spec().serve == nil {
+		return errors.New("there is no handler")
+	}
+	if strings.HasPrefix(r.Handler.spec().answers, typeStream) && r.Method != fasthttp.MethodGet {
+		return errors.New("the method of a stream must be GET")
+	}
+	if r.Pattern != rootPattern {
+		if err := checkAgainstOwn(p, own); err != nil {
+			return err
 		}
 	}
-	p.probe = p.probe || r.probe
-}
-
-func (p *path) allowMethod(method string) {
-	if _, ok := p.methods[method]; ok {
-		return
-	}
-	if p.allow != "" {
-		p.allow += ", "
-	}
-	p.allow += method
-}
-
-// finish sets the lists of methods when all methods are there.
-func (p *path) finish() {
-	p.allow += ", " + fasthttp.MethodOptions
-	p.corsMethods = corsMethods
-	for method := range p.methods {
-		// Browsers send no preflight for HEAD.
-		if !strings.Contains(corsMethods, method) && method != fasthttp.MethodHead {
-			p.corsMethods = p.allow
+	for _, other := range theirs {
+		q, _ := parsePattern(other.pattern, true) // it has been checked
+		switch {
+		case other.pattern == r.Pattern && other.method == r.Method:
+			return errors.New("there is another route with this method and pattern")
+		case other.pattern != r.Pattern && p.overlaps(&q) && !p.narrower(&q) && !q.narrower(&p):
+			return fmt.Errorf("some paths match both this pattern and %s", other.pattern)
 		}
 	}
+	return nil
 }
 
-// find returns the path that matches raw, an undecoded path, and the undecoded values of its names.
-// It returns nil if no path matches.
-func (rt *router) find(raw []byte) (p *path, values [][]byte) {
-	if p, ok := rt.exact[string(raw)]; ok {
-		return p, nil
-	}
-	for _, p := range rt.patterns {
-		if values, ok := p.pattern.match(raw); ok {
-			return p, values
+// checkAgainstOwn refuses a pattern that matches paths of Parlor's own routes, unless it is wider than
+// their patterns.
+func checkAgainstOwn(p pattern, own []route) error {
+	for _, other := range own {
+		q, err := parsePattern(other.pattern, false)
+		if err != nil {
+			return err
+		}
+		if p.overlaps(&q) && !q.narrower(&p) {
+			return fmt.Errorf("the pattern matches paths of Parlor's own route %s", other.pattern)
 		}
 	}
-	return nil, nil
-}
-
-// otherPaths suggests what to use instead of paths that other servers have.
-var otherPaths = []struct{ words, instead string }{
-	{"mercure hub", "POST /broadcast?room=NAME publishes, and GET /connect?room=NAME opens a stream"},
-	{"publish pub send emit push message messages", "POST /broadcast?room=NAME publishes, and GET /rooms/NAME/history has the last messages"},
-	{"subscribe sub stream streams sse uni_sse listen eventsource", "GET /connect?room=NAME opens a stream"},
-	{"history", "GET /rooms/NAME/history has the last messages of a room"},
-	{"subscribers users presence", "GET /rooms/NAME/subscribers lists the streams of a room"},
-	{"room rooms channel channels topic topics", "GET /rooms/NAME describes a room"},
-	{"ticket tickets", "POST /ticket exists only if the server has keys for tokens (--jwt-key-file)"},
-	{"healthz livez live ping status", "GET /health says whether the server is alive"},
-	{"readyz", "GET /ready says whether the server is ready"},
-	{"metrics debug pprof", "it is at the admin address, 127.0.0.1:8081 unless it was changed"},
-}
-
-// notFound is the answer to an unknown path. It suggests another one, but repeats nothing of the
-// path.
-func (s *Server) notFound(path []byte) refusal {
-	r := errNotFound
-	r.message = "There is nothing at this path"
-	for _, part := range slices.Backward(strings.Split(strings.ToLower(string(path)), "/")) {
-		for _, other := range otherPaths {
-			if slices.Contains(strings.Fields(other.words), part) {
-				r.message += ": " + other.instead + "."
-				return r
-			}
-		}
-		if p := s.router.exact["/"+part]; part != "" && p != nil {
-			r.message += ": write " + p.pattern.text + p.roomQuery() + "."
-			return r
-		}
-	}
-	if !s.router.exact[rootPattern].methods[fasthttp.MethodGet].program {
-		r.message += ": GET / lists what there is"
-	}
-	r.message += "."
-	return r
-}
-
-// roomQuery returns the query with a room for paths that need one, else "".
-func (p *path) roomQuery() string {
-	for _, a := range p.methods {
-		if slices.Contains(a.params.allowed, "room") {
-			return "?room=NAME"
-		}
-	}
-	return ""
+	return nil
 }

@@ -13,9 +13,6 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
-
-	"github.com/parlor-sse/parlor/actors/durable"
-	"github.com/parlor-sse/parlor/persistence"
 )
 
 // ErrServerClosed is the cause of the end of requests that are still in progress when Shutdown's
@@ -25,30 +22,26 @@ var ErrServerClosed = errors.New("http server closed")
 // Server is an HTTP server for rooms. All methods may be called from any goroutine.
 type Server struct {
 	// Static after New.
-	cfg         Config
-	rooms       Rooms
-	log         *slog.Logger
-	limits      *limits
-	perToken    *keyCounter[[16]byte]
-	perRoom     *keyCounter[persistence.RoomKey]
-	senderRates *keyedLimiter[sender]
-	roomRates   *keyedLimiter[persistence.RoomKey]
-	metrics     *metrics
-	cors        cors
-	hosts       hosts
-	router      router
-	heads       map[headKey][]byte
-	index       index
-	http        *fasthttp.Server
-	started     time.Time
-	kindHint    sync.Once
+	cfg     Config
+	log     *slog.Logger
+	metrics *metrics
+	http    *fasthttp.Server
+	cors    cors
+	hosts   hosts
+	router  router
+	auth    *authorizer
+	limits  *limits
+	rooms   *roomClient
+	cancel  context.CancelCauseFunc // ends rooms.ctx
 
-	notReady     atomic.Pointer[string] // why GET /ready answers 503; nil if it does not
-	shuttingDown atomic.Bool            // set by Shutdown: every answer closes its connection
-	busy         atomic.Int64           // requests in progress
+	// The handlers.
+	api     roomAPI
+	streams *streamAPI
+	status  *statusAPI
 
-	ctx    context.Context // for all requests; ends when Shutdown's time is over
-	cancel context.CancelCauseFunc
+	kindHint     sync.Once
+	shuttingDown atomic.Bool  // set by Shutdown: every answer closes its connection
+	busy         atomic.Int64 // requests in progress
 
 	mu        sync.Mutex
 	closed    bool           // guarded by mu
@@ -70,43 +63,32 @@ func New(cfg Config, rooms Rooms) (*Server, error) {
 	}
 	s := &Server{
 		cfg:     cfg,
-		rooms:   rooms,
-		log:     cfg.Logger,
-		limits:  newLimits(cfg.MaxConnections, cfg.MaxStreamsPerIP),
+		log:     cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+		metrics: newMetrics(),
 		cors:    newCORS(cfg.Origins),
 		hosts:   newHosts(cfg.Hosts),
-		started: time.Now(),
+		rooms:   &roomClient{Rooms: rooms, timeout: cfg.roomTimeout()},
 	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
-	s.limits.guard = cfg.Guard
-	own := s.table()
-	if s.hasDurable() {
-		d := &durableAPI{server: s}
-		own = append(own, d.routes()...)
-		if s.rooms.HasKind(durable.SubscriptionKind) {
-			own = append(own, d.subscriptionRoutes()...)
-		}
-	}
-	table, err := s.withRoutes(own, cfg.Routes)
+	s.rooms.ctx, s.cancel = context.WithCancelCause(context.Background())
+	s.http = s.fasthttpServer()
+	s.auth = &authorizer{verifier: cfg.Auth, anonymous: cfg.Anonymous, tickets: cfg.Tickets, rooms: s.rooms}
+	s.limits = newLimits(cfg, s.metrics)
+	s.api = roomAPI{rooms: s.rooms, auth: s.auth, limits: s.limits}
+	s.streams = &streamAPI{cfg: &s.cfg, log: s.log, rooms: s.rooms, auth: s.auth, limits: s.limits, heads: newStreamHeads(s.cors)}
+	s.status = &statusAPI{cfg: &s.cfg, rooms: rooms, started: time.Now()}
+
+	table, err := s.withRoutes(s.table(), cfg.Routes)
 	if err != nil {
 		return nil, fmt.Errorf("httpfront: %w", err)
 	}
 	if s.router, err = newRouter(table); err != nil {
 		return nil, fmt.Errorf("httpfront: %w", err)
 	}
-	if s.metrics, err = newMetrics(cfg.Registry, s.limits, s.ready); err != nil {
+	s.status.index = newIndex(cfg.Version, table)
+	s.metrics.set.Flag("ready", "1 if GET /ready answers 200, else 0.", func() bool { return s.status.notReady.Load() == nil })
+	if err := s.metrics.set.Register(cfg.Registry); err != nil {
 		return nil, fmt.Errorf("httpfront: %w", err)
 	}
-	s.perToken = newKeyCounter[[16]byte](cfg.MaxStreamsPerToken)
-	s.perRoom = newKeyCounter[persistence.RoomKey](cfg.MaxStreamsPerRoom)
-	s.senderRates = newKeyedLimiter[sender](cfg.PublishRate, cfg.PublishBurst, s.metrics.forgotten)
-	s.roomRates = newKeyedLimiter[persistence.RoomKey](cfg.RoomPublishRate, 0, s.metrics.forgotten)
-	s.index = newIndex(cfg.Version, table)
-	s.heads = renderHeads(s.cors)
-	s.http = s.fasthttpServer()
-	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	return s, nil
 }
 
@@ -115,7 +97,7 @@ func (s *Server) fasthttpServer() *fasthttp.Server {
 		Handler:           s.serve,
 		ErrorHandler:      s.unreadable,
 		HeaderReceived:    s.headReceived,
-		ExpectHandler:     s.expected,
+		ExpectHandler:     s.answerExpect,
 		ConnState:         s.connState,
 		Concurrency:       s.cfg.MaxConnections,
 		ReadBufferSize:    s.cfg.MaxHead,
@@ -141,7 +123,7 @@ func (s *Server) fasthttpServer() *fasthttp.Server {
 // Several listeners may be served at the same time.
 func (s *Server) Serve(ln net.Listener) error {
 	l := newListener(ln, s.limits, s.metrics, s.log)
-	if !s.adopt(l, nil) {
+	if !s.register(l, nil) {
 		return ln.Close()
 	}
 	if err := s.http.Serve(l); err != nil {
@@ -150,9 +132,9 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// adopt registers the listener, and an HTTP/2 server if there is one, for Shutdown to close. It
+// register registers the listener, and an HTTP/2 server if there is one, for Shutdown to close. It
 // reports false after Shutdown.
-func (s *Server) adopt(l *listener, http2 *http.Server) bool {
+func (s *Server) register(l *listener, http2 *http.Server) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -169,27 +151,14 @@ func (s *Server) adopt(l *listener, http2 *http.Server) bool {
 // case.
 func (s *Server) SetReady(ready bool) {
 	if ready {
-		s.notReady.Store(nil)
+		s.status.notReady.Store(nil)
 		return
 	}
 	s.SetNotReady(errNotReady.message)
 }
 
 // SetNotReady makes GET /ready answer 503 with this reason, a sentence, until SetReady.
-func (s *Server) SetNotReady(why string) { s.notReady.Store(&why) }
-
-// unready returns the refusal for GET /ready, if the server is not ready.
-func (s *Server) unready() (refusal, bool) {
-	why := s.notReady.Load()
-	if why == nil {
-		return refusal{}, false
-	}
-	r := errNotReady
-	r.message = *why
-	return r, true
-}
-
-func (s *Server) ready() bool { return s.notReady.Load() == nil }
+func (s *Server) SetNotReady(why string) { s.status.notReady.Store(&why) }
 
 // connState counts the connections of fasthttp. A hijacked one is a stream and counted as such.
 func (s *Server) connState(_ net.Conn, state fasthttp.ConnState) {
@@ -199,49 +168,6 @@ func (s *Server) connState(_ net.Conn, state fasthttp.ConnState) {
 	case fasthttp.StateHijacked, fasthttp.StateClosed:
 		s.limits.conns.Add(-1)
 	}
-}
-
-// headReceived sets the timeout and the maximum size of a request's body. Clients of HTTP/1.0 do
-// not know the answer to Expect, so the header is removed.
-func (s *Server) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
-	if string(h.Protocol()) == "HTTP/1.0" {
-		h.Del(fasthttp.HeaderExpect)
-	}
-	limit := s.maxBody(h)
-	reserveBody(s.cfg.Guard, h, limit)
-	return fasthttp.RequestConfig{ReadTimeout: s.cfg.BodyTimeout, MaxRequestBodySize: limit}
-}
-
-// expected answers the header Expect: a client with a body that is too large is refused before it
-// sends the body.
-func (s *Server) expected(ctx *fasthttp.RequestCtx) int {
-	h := &ctx.Request.Header
-	limit := s.maxBody(h)
-	if h.ContentLength() <= limit {
-		return fasthttp.StatusContinue
-	}
-	r := bodyRefused(h, limit)
-	s.metrics.refused(r.code)
-	s.metrics.request(noRoute, r.status, 0)
-	s.begin(ctx)
-	writeRefusal(ctx, r)
-	return r.status
-}
-
-// maxBody returns the maximum size of the request's body.
-func (s *Server) maxBody(h *fasthttp.RequestHeader) int {
-	if h.ContentLength() == 0 {
-		return s.cfg.MaxBody
-	}
-	t, err := parseTarget(h.RequestURI(), nil)
-	if err != nil {
-		return s.cfg.MaxBody
-	}
-	p, _ := s.router.find(t.path)
-	if p == nil {
-		return s.cfg.MaxBody
-	}
-	return cmp.Or(p.methods[string(h.Method())].maxBody, s.cfg.MaxBody)
 }
 
 // quietLogger is the logger for fasthttp. It logs only the format of a message, since the arguments
@@ -288,10 +214,10 @@ const closeGrace = time.Second
 // awaitConnsClosed waits until all connections have been closed after an answer, but at most for
 // closeGrace.
 func (s *Server) awaitConnsClosed(ctx context.Context) {
-	const look = 10 * time.Millisecond
-	tick := time.NewTicker(look)
+	const interval = 10 * time.Millisecond
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for waited := time.Duration(0); waited < closeGrace && s.limits.conns.Load() > 0; waited += look {
+	for waited := time.Duration(0); waited < closeGrace && s.limits.conns.Load() > 0; waited += interval {
 		select {
 		case <-ctx.Done():
 			return
@@ -332,10 +258,10 @@ const idleFor = 250 * time.Millisecond
 func (s *Server) untilIdle(ctx context.Context) (context.Context, context.CancelFunc) {
 	quiet, cancel := context.WithCancelCause(ctx)
 	go func() {
-		const look = 10 * time.Millisecond
-		tick := time.NewTicker(look)
+		const interval = 10 * time.Millisecond
+		tick := time.NewTicker(interval)
 		defer tick.Stop()
-		for still := time.Duration(0); still < idleFor; still += look {
+		for still := time.Duration(0); still < idleFor; still += interval {
 			select {
 			case <-quiet.Done():
 				return
@@ -348,4 +274,14 @@ func (s *Server) untilIdle(ctx context.Context) (context.Context, context.Cancel
 		cancel(errIdle)
 	}()
 	return quiet, func() { cancel(nil) }
+}
+
+// address returns the address where the server listens, for a message.
+func (s *Server) address() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.listeners) == 0 {
+		return "the address of --listen"
+	}
+	return s.listeners[0].Addr().String()
 }

@@ -185,7 +185,7 @@ func TestShutdownGivesUp(t *testing.T) {
 		<-ctx.Done()
 		return actors.Receipt{}, context.Cause(ctx)
 	}}
-	srv, addr := start(t, rooms, func(c *httpfront.Config) { c.Patience = timeout })
+	srv, addr := start(t, rooms, func(c *httpfront.Config) { c.RoomTimeout = timeout })
 	conn := dial(t, addr)
 	if _, err := io.WriteString(conn, post("/broadcast", "", "{}")); err != nil {
 		t.Fatal(err)
@@ -252,7 +252,7 @@ func TestConfigValidate(t *testing.T) {
 		t.Fatal("nothing to complain about")
 	}
 	for _, want := range []string{
-		"HeadTimeout", "BodyTimeout", "IdleTimeout", "WriteTimeout", "MaxHead", "MaxBody", "Patience", "MaxStreamsPerIP", "RetryMin", "MaxConnections",
+		"HeadTimeout", "BodyTimeout", "IdleTimeout", "WriteTimeout", "MaxHead", "MaxBody", "RoomTimeout", "MaxStreamsPerIP", "RetryMin", "MaxConnections",
 		"MaxStreamsPerToken", "MaxStreamsPerRoom", "PublishRate", "RoomPublishRate", "PublishBurst", "Anonymous", "TrustedProxies",
 		`"a/b"`, `""`, `"*"`, `"null"`, `"https://a.example/b"`, `"a.example"`, `"https://A_*.example"`,
 	} {

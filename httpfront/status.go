@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -21,12 +22,20 @@ func appendTime(dst []byte, t time.Time) []byte {
 	return append(dst, '"')
 }
 
-// index is the answer to GET / without the timestamp at its end.
-type index []byte
+// statusAPI answers the requests about the node itself.
+type statusAPI struct {
+	// Static after New.
+	cfg     *Config
+	rooms   Rooms
+	started time.Time
+	index   []byte // the answer to GET / without the timestamp at its end
+
+	notReady atomic.Pointer[string] // why GET /ready answers 503; nil if it does not
+}
 
 // newIndex lists the routes that have a description, by path. The second and later methods of a
 // path are listed by method and path.
-func newIndex(version string, table []route) index {
+func newIndex(version string, table []route) []byte {
 	out := appendString([]byte(`{"name":"Parlor","version":`), version)
 	out = append(out, `,"endpoints":{`...)
 	seen := make(map[string]bool)
@@ -56,10 +65,10 @@ func newIndex(version string, table []route) index {
 }
 
 // root answers browsers with the console, and others with the list of routes.
-func (s *Server) root(rq *request) error {
+func (s *statusAPI) root(rq *request) error {
 	rq.ctx.Response.Header.Add(fasthttp.HeaderVary, fasthttp.HeaderAccept)
-	if acceptsHTML(joinValues(rq.ctx.Request.Header.PeekAll(fasthttp.HeaderAccept))) {
-		rq.answerFile(typeHTML, consolePage)
+	if acceptsHTML(joinedHeader(rq.ctx, fasthttp.HeaderAccept)) {
+		rq.answerFile(typeHTML, consolePolicy, consolePage)
 		return nil
 	}
 	body := append(make([]byte, 0, len(s.index)+32), s.index...)
@@ -68,7 +77,7 @@ func (s *Server) root(rq *request) error {
 }
 
 // members answers with the current ring.
-func (s *Server) members(rq *request) error {
+func (s *statusAPI) members(rq *request) error {
 	ring := s.rooms.Members()
 	if ring.Members == nil {
 		ring.Members = []actors.MemberInfo{}
@@ -76,13 +85,13 @@ func (s *Server) members(rq *request) error {
 	return rq.answer(ring)
 }
 
-// health answers 200 whenever the server can answer at all.
-func (s *Server) health(rq *request) error {
-	rq.answerJSON(s.healthJSON())
+// answerHealth answers 200 whenever the server can answer at all.
+func (s *statusAPI) answerHealth(rq *request) error {
+	rq.answerJSON(s.health())
 	return nil
 }
 
-func (s *Server) healthJSON() []byte {
+func (s *statusAPI) health() []byte {
 	stats := s.rooms.Stats()
 	out := appendString([]byte(`{"status":"ok","version":`), s.cfg.Version)
 	out = appendString(append(out, `,"node":`...), s.cfg.Node)
@@ -94,15 +103,6 @@ func (s *Server) healthJSON() []byte {
 	return append(s.appendSinks(append(out, '}')), '}')
 }
 
-// readiness answers 503 while load balancers should send nothing to this node.
-func (s *Server) readiness(rq *request) error {
-	if r, refused := s.unready(); refused {
-		return r
-	}
-	rq.answerJSON(s.readyJSON())
-	return nil
-}
-
 // KafkaStatus is the state of a node's connections to Kafka, for GET /kafka/status.
 type KafkaStatus struct {
 	Producer    bool // the broker accepts messages at the moment
@@ -111,7 +111,7 @@ type KafkaStatus struct {
 }
 
 // kafkaStatus answers whether Kafka can be reached. Without Config.Kafka it cannot.
-func (s *Server) kafkaStatus(rq *request) error {
+func (s *statusAPI) kafkaStatus(rq *request) error {
 	var status KafkaStatus
 	if s.cfg.Kafka != nil {
 		status = s.cfg.Kafka()
@@ -132,14 +132,25 @@ func (s *Server) kafkaStatus(rq *request) error {
 	}{producer{status.Producer}, consumer{status.Consumer, status.Aggregation}})
 }
 
-// readyJSON also shows which messages wait for other systems. They never make a node unready,
-// because publishing works without these systems.
-func (s *Server) readyJSON() []byte {
-	return append(s.appendSinks([]byte(`{"status":"ready"`)), '}')
+// ready returns the answer to GET /ready, or a refusal while load balancers should send nothing to this
+// node. Messages that wait for other systems are shown, but publishing works without these systems.
+func (s *statusAPI) ready() ([]byte, error) {
+	if why := s.notReady.Load(); why != nil {
+		return nil, errNotReady.withMessage(*why)
+	}
+	return append(s.appendSinks([]byte(`{"status":"ready"`)), '}'), nil
+}
+
+func (s *statusAPI) answerReady(rq *request) error {
+	body, err := s.ready()
+	if err == nil {
+		rq.answerJSON(body)
+	}
+	return err
 }
 
 // appendSinks appends the state of the deliveries to other systems, if there are any.
-func (s *Server) appendSinks(dst []byte) []byte {
+func (s *statusAPI) appendSinks(dst []byte) []byte {
 	sinks := s.rooms.Sinks()
 	list, err := json.Marshal(sinks)
 	if err != nil || len(sinks) == 0 { // names and numbers can always be marshalled

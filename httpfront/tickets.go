@@ -2,7 +2,6 @@ package httpfront
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -38,24 +37,40 @@ type lastingTickets interface {
 	IssueLasting(ctx context.Context, c *auth.Claims) (string, error)
 }
 
-// ticket issues a ticket to a client whose token may subscribe to the rooms, or read the durable
+// ticketAPI issues tickets. It never changes.
+type ticketAPI struct {
+	roomAPI
+	lasting lastingTickets // nil if there are no tickets for durable streams
+}
+
+// issue issues a ticket to a client whose token may subscribe to the rooms, or read the durable
 // stream.
-func (s *Server) ticket(rq *request) error {
+func (a *ticketAPI) issue(rq *request) error {
 	if rq.claims == nil {
 		return errTokenMissing
 	}
-	if err := checkExpiry(rq.claims, time.Now()); err != nil {
+	if err := checkExpiry(rq.claims); err != nil {
 		return err
 	}
-	issue, life := s.roomTicket, TicketLife
+	claimsOf, issue, life := a.roomClaims, a.auth.tickets.Issue, TicketLife
 	if rq.query.has(paramStream) {
-		issue, life = s.durableTicket, LastingTicketLife
+		if a.lasting == nil {
+			return errNotFound
+		}
+		claimsOf, issue, life = a.durableClaims, a.lasting.IssueLasting, LastingTicketLife
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Patience)
-	defer cancel()
-	ticket, err := issue(ctx, rq)
+	claims, err := claimsOf(rq)
 	if err != nil {
 		return err
+	}
+	if err := a.limits.limitSender(rq); err != nil {
+		return err
+	}
+	ctx, cancel := a.rooms.withTimeout(0)
+	defer cancel()
+	ticket, err := issue(ctx, claims)
+	if err != nil {
+		return fmt.Errorf("issue ticket: %w", err)
 	}
 	body := appendString([]byte(`{"ticket":`), ticket)
 	body = strconv.AppendInt(append(body, `,"expiresIn":`...), int64(life/time.Second), 10)
@@ -63,76 +78,33 @@ func (s *Server) ticket(rq *request) error {
 	return nil
 }
 
-// roomTicket issues a ticket for a stream of rooms. It stands for the token and not for these rooms:
-// opening the stream checks the rights again.
-func (s *Server) roomTicket(ctx context.Context, rq *request) (string, error) {
+// roomClaims returns the claims of a ticket for a stream of rooms. It stands for the token and not for
+// these rooms: opening the stream checks the rights again.
+func (a *ticketAPI) roomClaims(rq *request) (*auth.Claims, error) {
 	rooms, err := rq.query.rooms()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if err := s.authorize(rq, accessSubscribe, rooms...); err != nil {
-		return "", err
-	}
-	return s.issue(ctx, rq, rq.claims, s.cfg.Tickets.Issue)
+	return rq.claims, a.auth.authorize(rq, accessSubscribe, rooms...)
 }
 
-// durableTicket issues a ticket for a durable stream. An EventSource reconnects with the same URL, at
-// least once a minute, so the ticket is valid again and again. Therefore it allows only to read this
-// stream.
-func (s *Server) durableTicket(ctx context.Context, rq *request) (string, error) {
+// durableClaims returns the claims of a ticket for a durable stream. An EventSource reconnects with the
+// same URL, at least once a minute, so the ticket is valid again and again. Therefore it allows only to
+// read this stream.
+func (a *ticketAPI) durableClaims(rq *request) (*auth.Claims, error) {
 	path, err := rq.query.one(paramStream)
-	if err != nil {
-		return "", err
-	}
-	tickets, ok := s.cfg.Tickets.(lastingTickets)
 	switch {
-	case !ok || !s.hasDurable():
-		return "", errNotFound
+	case err != nil:
+		return nil, err
 	case rq.query.has("room") || rq.query.has("kind"):
-		return "", paramRefused(paramStream, "can't be given together with room or kind")
+		return nil, paramRefused(paramStream, "can't be given together with room or kind")
 	case !isDurablePath(path) || strings.HasSuffix(path, "*"): // else the path would be a pattern
-		return "", paramRefused(paramStream, "is the path of a durable stream, the part of its URL after "+durablePath)
+		return nil, paramRefused(paramStream, "is the path of a durable stream, the part of its URL after "+durablePath)
 	}
-	if _, err := s.authorizeDurable(rq, accessSubscribe, path); err != nil {
-		return "", err
+	if err := a.auth.authorizeDurable(rq, accessSubscribe, path); err != nil {
+		return nil, err
 	}
 	only := *rq.claims
 	only.Kinds, only.Subscribe, only.Publish, only.Presence = []string{durable.KindName}, []string{path}, nil, false
-	return s.issue(ctx, rq, &only, tickets.IssueLasting)
-}
-
-// issue issues a ticket, unless the client has asked for too many.
-func (s *Server) issue(ctx context.Context, rq *request, c *auth.Claims, issue func(context.Context, *auth.Claims) (string, error)) (string, error) {
-	if err := s.limitSender(rq); err != nil {
-		return "", err
-	}
-	ticket, err := issue(ctx, c)
-	if err != nil {
-		return "", fmt.Errorf("issue ticket: %w", err)
-	}
-	return ticket, nil
-}
-
-// redeem replaces the ticket of a stream's request, if it has one, by the claims of the ticket.
-func (s *Server) redeem(rq *request) error {
-	if rq.ticket == "" {
-		return nil
-	}
-	if s.cfg.Tickets == nil {
-		return errTicket
-	}
-	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.Patience)
-	defer cancel()
-	claims, err := s.cfg.Tickets.Redeem(ctx, rq.ticket)
-	if err != nil {
-		return fmt.Errorf("redeem ticket: %w", err)
-	}
-	if claims == nil {
-		return errors.New("redeem ticket: got no claims")
-	}
-	if err := checkExpiry(claims, time.Now()); err != nil {
-		return err
-	}
-	rq.claims = claims
-	return s.authorizeRoute(rq)
+	return &only, nil
 }

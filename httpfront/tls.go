@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -28,7 +29,7 @@ func (s *Server) ServeTLS(ln net.Listener, config *tls.Config) error {
 	front := &tlsFront{server: s, config: config, http1: newConnQueue(ln.Addr())}
 	front.http2 = front.http2Server()
 	l := newListener(ln, s.limits, s.metrics, s.log)
-	if !s.adopt(l, front.http2) {
+	if !s.register(l, front.http2) {
 		return ln.Close()
 	}
 	http2 := newConnQueue(ln.Addr())
@@ -77,7 +78,7 @@ func (f *tlsFront) accept(l *listener, http2 *connQueue) error {
 
 // handshake has the same timeout as the head of a request.
 func (f *tlsFront) handshake(conn *tls.Conn, http2 *connQueue) {
-	ctx, cancel := context.WithTimeout(f.server.ctx, f.server.cfg.HeadTimeout)
+	ctx, cancel := context.WithTimeout(f.server.rooms.ctx, f.server.cfg.HeadTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(ctx); err != nil {
 		answerPlainHTTP(err)
@@ -85,9 +86,9 @@ func (f *tlsFront) handshake(conn *tls.Conn, http2 *connQueue) {
 		return
 	}
 	if conn.ConnectionState().NegotiatedProtocol == protocolHTTP2 {
-		http2.hand(conn)
+		http2.put(conn)
 	} else {
-		f.http1.hand(conn)
+		f.http1.put(conn)
 	}
 }
 
@@ -103,7 +104,7 @@ func answerPlainHTTP(err error) {
 	}
 }
 
-// connQueue is a net.Listener whose connections come from hand.
+// connQueue is a net.Listener whose connections come from put.
 type connQueue struct {
 	addr   net.Addr
 	conns  chan net.Conn
@@ -115,9 +116,9 @@ func newConnQueue(addr net.Addr) *connQueue {
 	return &connQueue{addr: addr, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-// hand waits until Accept has taken the connection. After Close it closes the connection and
+// put waits until Accept has taken the connection. After Close it closes the connection and
 // reports false.
-func (h *connQueue) hand(conn net.Conn) bool {
+func (h *connQueue) put(conn net.Conn) bool {
 	select {
 	case h.conns <- conn:
 		return true
@@ -188,12 +189,9 @@ func (f *tlsFront) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		panic(http.ErrAbortHandler)
 	}
-	header := w.Header()
-	for name, values := range dropHopByHop(resp.Header) {
-		header[name] = values
-	}
+	maps.Copy(w.Header(), dropHopByHop(resp.Header))
 	w.WriteHeader(resp.StatusCode)
-	if pass(w, resp.Body, answer) != nil {
+	if copyBody(w, resp.Body, answer) != nil {
 		panic(http.ErrAbortHandler) // so that the client sees that the answer is not complete
 	}
 }
@@ -203,7 +201,7 @@ func toHTTP1(r *http.Request) *http.Request {
 	out := r.WithContext(context.Background())
 	out.Header = r.Header.Clone()
 	out.Header.Del("Expect") // the HTTP/2 server answers it
-	if _, named := out.Header["User-Agent"]; !named {
+	if _, ok := out.Header["User-Agent"]; !ok {
 		out.Header["User-Agent"] = nil // else package http adds its own
 	}
 	if out.ContentLength == 0 {
@@ -213,9 +211,9 @@ func toHTTP1(r *http.Request) *http.Request {
 	return out
 }
 
-// pass copies a body. It flushes whenever the buffer is empty, so that the client gets all that has
+// copyBody copies a body. It flushes whenever the buffer is empty, so that the client gets all that has
 // arrived.
-func pass(w http.ResponseWriter, body io.Reader, buffer *bufio.Reader) error {
+func copyBody(w http.ResponseWriter, body io.Reader, buffer *bufio.Reader) error {
 	control := http.NewResponseController(w)
 	part := make([]byte, 2<<10)
 	for {
@@ -253,7 +251,7 @@ func (f *tlsFront) dial(r *http.Request) (net.Conn, bool) {
 	if client, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
 		conn.client = net.TCPAddrFromAddrPort(client)
 	}
-	return near, f.http1.hand(conn)
+	return near, f.http1.put(conn)
 }
 
 // RemoteAddr implements net.Conn.

@@ -2,6 +2,8 @@ package httpfront
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/parlor-sse/parlor/httpfront/auth"
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // Anonymous says what a client may do without a token.
@@ -22,11 +25,32 @@ const (
 	AnonymousAll                        // everything
 )
 
+// Right says which clients may use a Route. Without Config.Auth, and with AnonymousAll, every
+// client may use every route.
+type Right uint8
+
+const (
+	// Open routes are for all clients. If the client sends a token, it still has to be valid.
+	Open Right = iota
+	// Authenticated routes need a valid token, whatever it grants.
+	Authenticated
+	// Everything routes need a token for which Claims.All reports true.
+	Everything
+)
+
+// authorizer finds out who a client is, and decides what it may do. It never changes.
+type authorizer struct {
+	verifier  *auth.Verifier // nil: tokens are not used, and anonymous is AnonymousAll
+	anonymous Anonymous
+	tickets   Tickets // may be nil
+	rooms     *roomClient
+}
+
 // authenticate verifies the request's token and checks whether the client may use the route. An
 // invalid token is refused even where none is needed. A ticket is valid only once, so it is
 // redeemed later, when the stream is opened.
-func (s *Server) authenticate(rq *request, a action) error {
-	if s.cfg.Auth == nil || a.public {
+func (az *authorizer) authenticate(rq *request, a action) error {
+	if az.verifier == nil || a.public {
 		return nil
 	}
 	rq.checksTokens, rq.needs = true, a.needs
@@ -38,16 +62,123 @@ func (s *Server) authenticate(rq *request, a action) error {
 		rq.ticket = c.ticket
 		return nil
 	case c.token != "":
-		if rq.claims, err = s.cfg.Auth.Verify(c.token, time.Now()); err != nil {
+		if rq.claims, err = az.verifier.Verify(c.token, time.Now()); err != nil {
 			return err
 		}
 	}
-	return s.authorizeRoute(rq)
+	return az.authorizeRoute(rq)
 }
 
-// isCredential reports whether a header, by its canonical name, may contain a token.
-func isCredential(name string) bool {
-	return name == fasthttp.HeaderAuthorization || name == headerToken
+// redeem replaces the ticket of a stream's request, if it has one, by the claims of the ticket.
+func (az *authorizer) redeem(rq *request) error {
+	if rq.ticket == "" {
+		return nil
+	}
+	if az.tickets == nil {
+		return errTicket
+	}
+	ctx, cancel := az.rooms.withTimeout(0)
+	defer cancel()
+	claims, err := az.tickets.Redeem(ctx, rq.ticket)
+	if err != nil {
+		return fmt.Errorf("redeem ticket: %w", err)
+	}
+	if claims == nil {
+		return errors.New("redeem ticket: got no claims")
+	}
+	if err := checkExpiry(claims); err != nil {
+		return err
+	}
+	rq.claims = claims
+	return az.authorizeRoute(rq)
+}
+
+// authorizeRoute refuses a client that may not use the route.
+func (az *authorizer) authorizeRoute(rq *request) error {
+	switch {
+	case rq.needs == Open, rq.claims == nil && az.anonymous == AnonymousAll:
+		return nil
+	case rq.claims == nil:
+		return errTokenMissing
+	case rq.needs == Everything && !rq.claims.All():
+		return errForbidden
+	}
+	return nil
+}
+
+// access is what a client wants to do in a room.
+type access uint8
+
+const (
+	accessSubscribe access = iota // subscribe, and read the room's state
+	accessPublish                 // publish
+	accessPresence                // see who is subscribed
+)
+
+// allRooms is a pattern and not a valid room name. A client may create rooms if it may publish to
+// all rooms.
+const allRooms = "*"
+
+// authorize checks that the client has this access to the rooms, and then that their kinds exist
+// for clients. It does not look at the rooms themselves, so clients without access cannot find out
+// which rooms exist. If the client uses a room's object id, the token must grant that id; the name
+// does not matter.
+func (az *authorizer) authorize(rq *request, want access, rooms ...persistence.RoomKey) error {
+	for _, room := range rooms {
+		if !az.grants(rq.claims, want, room) {
+			return accessRefused(rq.claims)
+		}
+	}
+	for _, room := range rooms {
+		if !az.rooms.Reachable(room.Kind) {
+			return az.rooms.unknownKind(room.Kind)
+		}
+	}
+	return nil
+}
+
+// grants reports whether the claims allow the access, or without claims, whether anonymous clients
+// have it.
+func (az *authorizer) grants(c *auth.Claims, want access, room persistence.RoomKey) bool {
+	switch {
+	case c == nil:
+		return az.anonymous == AnonymousAll || az.anonymous == AnonymousSubscribe && want == accessSubscribe
+	case want == accessPublish:
+		return c.MayPublish(room.Kind, room.Name)
+	case want == accessPresence:
+		return c.MaySeeSubscribers(room.Kind, room.Name)
+	}
+	return c.MaySubscribe(room.Kind, room.Name)
+}
+
+// accessRefused is the answer to a client without the right. One without a token is asked for it.
+func accessRefused(c *auth.Claims) error {
+	if c == nil {
+		return errTokenMissing
+	}
+	return errForbidden
+}
+
+// authorizeAdmin checks a request to the admin address as a route of the public address with the
+// Right Everything would.
+func (az *authorizer) authorizeAdmin(r *http.Request) error {
+	if az.verifier == nil {
+		return nil
+	}
+	rq := &request{needs: Everything}
+	for _, value := range r.Header.Values("Authorization") {
+		if isOtherScheme([]byte(value)) {
+			continue
+		}
+		token, err := bearer([]byte(value))
+		if err != nil {
+			return err
+		}
+		if rq.claims, err = az.verifier.Verify(token, time.Now()); err != nil {
+			return err
+		}
+	}
+	return az.authorizeRoute(rq)
 }
 
 // header returns the headers for the room or program that answers the request. If the server
@@ -58,11 +189,8 @@ func (rq *request) header() http.Header {
 	delete(header, headerUser)
 	delete(header, headerAddress)
 	if rq.checksTokens {
-		for name := range header {
-			if isCredential(name) {
-				delete(header, name)
-			}
-		}
+		delete(header, fasthttp.HeaderAuthorization)
+		delete(header, headerToken)
 	}
 	if user := rq.user(); user != "" {
 		header.Set(headerUser, user)
@@ -72,9 +200,6 @@ func (rq *request) header() http.Header {
 	}
 	return header
 }
-
-// headerAddress has the address of the client, and not that of a proxy.
-const headerAddress = "Parlor-Client-Address"
 
 // user returns the subject of the request's token, or "".
 func (rq *request) user() string {
@@ -86,8 +211,8 @@ func (rq *request) user() string {
 
 // checkExpiry refuses a stream whose token has expired. Verify still accepts such a token for a
 // short time, because clocks differ; the stream would end as soon as it is opened.
-func checkExpiry(c *auth.Claims, now time.Time) error {
-	if c != nil && !now.Before(c.Expires) {
+func checkExpiry(c *auth.Claims) error {
+	if c != nil && !time.Now().Before(c.Expires) {
 		return errTokenExpired
 	}
 	return nil
