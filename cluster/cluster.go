@@ -15,38 +15,35 @@ import (
 	"github.com/parlor-sse/parlor/cluster/control"
 	"github.com/parlor-sse/parlor/cluster/form"
 	"github.com/parlor-sse/parlor/cluster/gossip"
-	"github.com/parlor-sse/parlor/cluster/watch"
 )
 
 // Cluster is this node's part of the cluster. Its methods may be called from any goroutine.
 type Cluster struct {
 	// Static after Open.
-	cfg     Config
-	hosts   hosts // this node's addresses
-	log     *slog.Logger
-	metrics *metrics
-	record  *form.Record
-	port    *control.Port
-	node    *agree.Node
-	gossip  *gossip.Gossip
-	prober  watch.Prober
-	opened  chan struct{} // closed when all of the above are set
-	ctx     context.Context
-	cancel  context.CancelFunc
-	work    sync.WaitGroup
-
+	cfg       Config
+	hosts     hosts // this node's addresses
+	log       *slog.Logger
+	metrics   *metrics
+	record    *form.Record
+	net       network
+	node      *agree.Node
+	gossip    *gossip.Gossip
 	tracker   *tracker
 	published *published
-	inbox     *inbox   // reports of other nodes, for when this node leads
-	outbox    *outbox  // reports of this node
-	crashes   *crashes // suspected and confirmed crashes
-	directory atomic.Pointer[directory]
+	opened    chan struct{} // closed when Open has set all fields
+	ctx       context.Context
+	cancel    context.CancelFunc
+	work      sync.WaitGroup
+	failed    chan error // has the error of Failed
 
-	failed    chan error    // has the error of Failed
-	confirmed chan struct{} // closed when a leader has confirmed the view
-	wakeLead  chan struct{} // has a token while the leader may have something to do
+	// The jobs of a node.
+	joiner   joiner
+	contact  leaderContact
+	detector crashDetector
+	reporter reporter
+	leader   leader
+
 	readiness readiness
-	relayed   atomic.Pointer[relayedNews] // the latest news from other nodes about the leader; may be nil
 	leaving   atomic.Bool
 	trouble   atomic.Pointer[string] // why this node can't own rooms at the moment; may be nil
 	closing   sync.Once
@@ -71,19 +68,16 @@ func Open(cfg Config) (*Cluster, error) {
 	}
 	cfg = cfg.withDefaults()
 	c := &Cluster{
-		cfg:       cfg,
-		log:       cfg.Logger,
-		opened:    make(chan struct{}),
-		tracker:   newTracker(time.Now()),
-		inbox:     newInbox(),
-		outbox:    newOutbox(),
-		crashes:   newCrashes(),
-		failed:    make(chan error, 1),
-		confirmed: make(chan struct{}),
-		wakeLead:  make(chan struct{}, 1),
+		cfg:     cfg,
+		log:     cfg.Logger,
+		opened:  make(chan struct{}),
+		tracker: newTracker(time.Now()),
+		failed:  make(chan error, 1),
 	}
-	c.directory.Store(&directory{})
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.metrics = newMetrics(c)
+	c.net = network{ctx: c.ctx, log: c.log, metrics: c.metrics}
+	c.net.directory.Store(&directory{})
 	if err := c.open(); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("open cluster: %w", err)
@@ -109,34 +103,77 @@ func (c *Cluster) open() (err error) {
 	if err := c.checkSettings(c.published.document()); err != nil {
 		return err
 	}
-	if c.metrics, err = newMetrics(c.cfg.Registerer, c); err != nil {
-		return err
-	}
-	if err := c.openPort(); err != nil {
-		return err
-	}
-	c.node, err = agree.Open(agree.Config{
-		Name: c.cfg.Node, Dir: dir, Port: c.port, Address: c.controlOf, Broken: c.fail, Logger: c.log,
+	c.net.port, err = control.Open(control.Config{
+		Node: c.cfg.Node, Bind: c.hosts.control, TLS: c.cfg.TLS, Logger: c.log, Handlers: c.handlers(),
+		Refused: func(reason string) { c.metrics.control.WithLabelValues(reason).Inc() },
 	})
 	if err != nil {
 		return err
 	}
+	c.node, err = agree.Open(agree.Config{
+		Name: c.cfg.Node, Dir: dir, Port: c.net.port, Address: c.net.controlOf, Broken: c.fail, Logger: c.log,
+	})
+	if err != nil {
+		return err
+	}
+	c.makeJobs()
+	if err := c.metrics.set.Register(c.cfg.Registerer); err != nil {
+		return err
+	}
 	c.gossip, err = gossip.Open(gossip.Config{
 		Name: c.cfg.Node, Bind: c.hosts.gossip, Advertise: c.hosts.advertised, Join: c.cfg.Join, Past: c.past(),
-		Label: c.cfg.Name, Keys: c.cfg.Keys, Meta: c.meta(), Admit: c.admit,
+		Label: c.cfg.Name, Keys: c.cfg.Keys, Meta: c.meta(), Admit: c.joiner.admit,
 		Logger: c.log, Registerer: c.cfg.Registerer,
 	})
 	if err != nil {
 		return err
 	}
+	c.joiner.gossip = c.gossip
 	c.refresh()
 	close(c.opened)
-	for _, run := range []func(){
-		c.follow, c.publish, c.form, c.introduce, c.confirm, c.lead, c.survey, c.report, c.confirmCrashes, c.holdConnections, c.watchName, c.watchDisk, c.askOthers, c.logWaiting,
+	joined := func() {
+		c.updateMeta()
+		c.refresh()
+	}
+	c.work.Go(func() { c.joiner.form(c.ctx, joined) })
+	c.work.Go(func() { c.joiner.introduce(c.ctx, c.contact.isConfirmed) })
+	for _, run := range []func(context.Context){
+		c.follow, c.publish, c.watchName, c.logWaiting,
+		c.contact.confirm, c.contact.askOthers,
+		c.detector.confirmCrashes, c.detector.holdConnections,
+		c.reporter.report,
+		c.leader.lead, c.leader.checkServers, c.leader.watchDisk,
 	} {
-		c.work.Go(run)
+		c.work.Go(func() { run(c.ctx) })
 	}
 	return nil
+}
+
+// makeJobs gives each job the parts that it uses.
+func (c *Cluster) makeJobs() {
+	self, crashes, rules := c.cfg.Node, newCrashes(), agree.DefaultRules()
+	rules.DeadAfter, rules.GoneAfter = c.cfg.DeadAfter, c.cfg.GoneAfter
+	c.joiner = joiner{cfg: &c.cfg, log: c.log, metrics: c.metrics, record: c.record, node: c.node, net: &c.net, fail: c.fail}
+	c.contact = leaderContact{
+		self: self, log: c.log, node: c.node, net: &c.net, tracker: c.tracker, published: c.published, confirmed: make(chan struct{}),
+	}
+	c.detector = crashDetector{
+		self: self, log: c.log, metrics: c.metrics, node: c.node, port: c.net.port, tracker: c.tracker, crashes: crashes, found: c.changed,
+	}
+	c.reporter = reporter{
+		cfg: &c.cfg, node: c.node, net: &c.net, tracker: c.tracker, published: c.published, crashes: crashes,
+		leader: &c.leader, wake: make(chan struct{}, 1),
+	}
+	c.leader = leader{
+		self: self, rules: rules, log: c.log, metrics: c.metrics, record: c.record, node: c.node, net: &c.net, tracker: c.tracker,
+		detector: &c.detector, trouble: c.Trouble, wake: make(chan struct{}, 1), reports: map[string]report{},
+	}
+}
+
+// changed wakes the jobs that have to act after a new document or a crash.
+func (c *Cluster) changed() {
+	wake(c.reporter.wake)
+	wake(c.leader.wake)
 }
 
 // Failed yields one error if the node has to stop: another node has the same name, the node belongs
@@ -154,12 +191,12 @@ func (c *Cluster) fail(err error) {
 }
 
 // watchName fails the node when another node has its name.
-func (c *Cluster) watchName() {
+func (c *Cluster) watchName(ctx context.Context) {
 	select {
 	case err := <-c.gossip.Conflict():
 		c.metrics.refused.WithLabelValues("name").Inc()
 		c.fail(err)
-	case <-c.ctx.Done():
+	case <-ctx.Done():
 	}
 }
 
@@ -177,27 +214,25 @@ func (c *Cluster) Close() error {
 		c.cancel()
 		if c.node != nil { // closes the port as well
 			errs = append(errs, c.node.Close())
-		} else if c.port != nil {
-			errs = append(errs, c.port.Close())
+		} else if c.net.port != nil {
+			errs = append(errs, c.net.port.Close())
 		}
 		if c.gossip != nil {
 			errs = append(errs, c.gossip.Close())
 		}
 		c.work.Wait()
-		if c.metrics != nil {
-			c.metrics.set.Unregister()
-		}
+		c.metrics.set.Unregister()
 		c.closed = errors.Join(errs...)
 	})
 	return c.closed
 }
 
-// pause waits until the channel yields. It reports false if the Cluster was closed.
-func (c *Cluster) pause(until <-chan time.Time) bool {
+// pause waits until the channel yields. It reports false if ctx ends first.
+func pause[T any](ctx context.Context, until <-chan T) bool {
 	select {
 	case <-until:
 		return true
-	case <-c.ctx.Done():
+	case <-ctx.Done():
 		return false
 	}
 }
@@ -248,7 +283,7 @@ func (c *Cluster) Leave(ctx context.Context) error {
 		if c.released(v) {
 			return nil
 		}
-		if !c.tracker.anyStays(c.cfg.Node) {
+		if !c.tracker.othersCanTakeRooms(c.cfg.Node) {
 			return ErrLastHolder
 		}
 		select {

@@ -22,7 +22,7 @@ func three(t *testing.T) *clustertest.Net {
 	t.Helper()
 	n := clustertest.New(t, nil, "n1", "n2", "n3")
 	n.Start("n1", "n2", "n3")
-	n.Obey("n1", "n2", "n3")
+	n.ReportDone("n1", "n2", "n3")
 	n.Ring("n1", "n2", "n3")
 	return n
 }
@@ -66,12 +66,12 @@ func TestAloneAtOnce(t *testing.T) {
 	}
 	version := n.Node("n1").View().Ring().Version()
 	n.Kill("n1")
-	n.Unclean("n1")
+	n.NextLife("n1")
 	n.Start("n1")
 	if v := n.Node("n1").View(); v == nil || v.Ring().Version() != version {
 		t.Fatal("the ring was forgotten")
 	}
-	n.Obey("n1")
+	n.ReportDone("n1")
 	n.Eventually("a holder of the new life", func() bool {
 		m := n.Node("n1").View().Ring().Member("n1")
 		return m.Holds() && m.Life == 2
@@ -95,14 +95,14 @@ func TestKilledNodeLeavesTheRingAndComesBackAsLearner(t *testing.T) {
 			// One of three copies is missing: the other two have handed over.
 			n.Ring(rest...)
 		}
-		n.Unclean(victim)
+		n.NextLife(victim)
 		n.Start(victim)
 		n.Eventually("the "+role+" as learner or more", func() bool {
 			v := n.Node(victim).View()
 			m := v.Ring().Member(victim)
 			return m != nil && m.Life == n.Node(victim).Config.Life
 		})
-		n.Obey(victim)
+		n.ReportDone(victim)
 		n.Ring("n1", "n2", "n3")
 	}
 }
@@ -116,7 +116,7 @@ func TestAllRestart(t *testing.T) {
 			all := n.Running()
 			n.Kill(all...)
 			if unclean {
-				n.Unclean(all...)
+				n.NextLife(all...)
 			}
 			n.Start(all...)
 			for _, name := range all {
@@ -124,7 +124,7 @@ func TestAllRestart(t *testing.T) {
 					t.Fatalf("%s went back to %v", name, v)
 				}
 			}
-			n.Obey(all...)
+			n.ReportDone(all...)
 			n.Ring(all...)
 			n.Eventually("all under their lives", func() bool {
 				for _, m := range n.Node("n2").View().Ring().Members() {
@@ -153,7 +153,7 @@ func TestFourthNodeLearnsThenHolds(t *testing.T) {
 	v := fourth.View()
 	fourth.CaughtUp(v.Ring().Version())
 	n.Eventually("the fourth as holder", func() bool { return fourth.View().Ring().Member("n4").Holds() })
-	n.Obey("n4")
+	n.ReportDone("n4")
 	n.Ring("n1", "n2", "n3", "n4")
 	for _, name := range n.Running() {
 		address, ok := n.Node(name).Address("n4")
@@ -197,17 +197,17 @@ func TestMinorityChangesNothing(t *testing.T) {
 		t.Fatalf("a minority made ring %d", after.Ring().Version())
 	}
 	n.Start("n2")
-	n.Obey("n2")
+	n.ReportDone("n2")
 	n.Eventually("a quorum again", func() bool { return n.Node("n1").Quorate() && n.Node("n2").Quorate() })
 }
 
 func TestEmptiedDiskIsAnotherServer(t *testing.T) {
 	n := three(t)
 	n.Kill("n3")
-	n.Unclean("n3")
+	n.NextLife("n3")
 	n.Node("n3").Config.Dir = t.TempDir()
 	n.Start("n3")
-	n.Obey("n3")
+	n.ReportDone("n3")
 	n.Eventually("n3 as holder with its new disk", func() bool {
 		v := n.Node("n1").View()
 		m := v.Ring().Member("n3")
@@ -234,9 +234,9 @@ func handedOver(v *cluster.View) bool {
 func TestOldRingWaitsForCopiesThatMayBeMissing(t *testing.T) {
 	n := three(t)
 	n.Kill("n3", "n1")
-	n.Unclean("n3")
+	n.NextLife("n3")
 	n.Start("n3")
-	n.Obey("n3")
+	n.ReportDone("n3")
 	n.Eventually("a ring without n1", func() bool {
 		r := n.Node("n2").View().Ring()
 		return r.Member("n1") == nil && r.Member("n3") != nil && r.Member("n3").Life == 2 && handedOver(n.Node("n2").View())
@@ -245,7 +245,7 @@ func TestOldRingWaitsForCopiesThatMayBeMissing(t *testing.T) {
 		t.Fatalf("ring 1 was retired: %s", n)
 	}
 	n.Start("n1")
-	n.Obey("n1")
+	n.ReportDone("n1")
 	n.Ring("n1", "n2", "n3")
 }
 
@@ -332,7 +332,7 @@ func TestFrontsJoinAndLeave(t *testing.T) {
 	front := n.Add("f1")
 	front.Config.Roles = []cluster.Role{cluster.RoleFront}
 	n.Start("f1")
-	n.Obey("f1")
+	n.ReportDone("f1")
 	n.Ring("f1", "n1", "n2", "n3")
 	if v := front.View(); v.Ring().Holders() != 3 {
 		t.Fatalf("%d holders", v.Ring().Holders())
@@ -349,7 +349,7 @@ func TestWithKeys(t *testing.T) {
 		c.TLS, c.Keys = ca.Issue(c.Node), [][]byte{key}
 	}, "n1", "n2", "n3")
 	n.Start("n1", "n2", "n3")
-	n.Obey("n1", "n2", "n3")
+	n.ReportDone("n1", "n2", "n3")
 	n.Ring("n1", "n2", "n3")
 
 	foreign := clustertest.NewAuthority(t)
@@ -371,9 +371,9 @@ func TestWithKeys(t *testing.T) {
 	}
 	n.Kill("n2")
 	n.Ring("n1", "n3")
-	n.Unclean("n2")
+	n.NextLife("n2")
 	n.Start("n2")
-	n.Obey("n2")
+	n.ReportDone("n2")
 	n.Ring("n1", "n2", "n3")
 }
 
@@ -389,7 +389,7 @@ func TestLinksThatBreakForNothing(t *testing.T) {
 	}
 	n.Add("n4")
 	n.Start("n4") // something that happens after all suspicions were looked at
-	n.Obey("n4")
+	n.ReportDone("n4")
 	n.Ring("n1", "n2", "n3", "n4")
 	if v := n.Node("n1").View(); v.Ring().Version() != version+2 {
 		t.Fatalf("ring %d after %d: more than a join and a promotion", v.Ring().Version(), version)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -82,11 +83,11 @@ func DefaultConfig() Config {
 // withDefaults replaces zero values by the defaults.
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
-	c.Expect = orDefault(c.Expect, d.Expect)
-	c.Replicas = orDefault(c.Replicas, d.Replicas)
-	c.Name = orDefault(c.Name, d.Name)
-	c.DeadAfter = orDefault(c.DeadAfter, d.DeadAfter)
-	c.GoneAfter = orDefault(c.GoneAfter, d.GoneAfter)
+	c.Expect = cmp.Or(c.Expect, d.Expect)
+	c.Replicas = cmp.Or(c.Replicas, d.Replicas)
+	c.Name = cmp.Or(c.Name, d.Name)
+	c.DeadAfter = cmp.Or(c.DeadAfter, d.DeadAfter)
+	c.GoneAfter = cmp.Or(c.GoneAfter, d.GoneAfter)
 	if len(c.Roles) == 0 {
 		c.Roles = d.Roles
 	}
@@ -94,14 +95,6 @@ func (c Config) withDefaults() Config {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c
-}
-
-func orDefault[T comparable](v, d T) T {
-	var zero T
-	if v == zero {
-		return d
-	}
-	return v
 }
 
 // Validate returns all mistakes in the settings, joined.

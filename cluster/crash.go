@@ -3,10 +3,16 @@ package cluster
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/agree"
+	"github.com/parlor-sse/parlor/cluster/control"
+	"github.com/parlor-sse/parlor/cluster/watch"
 )
 
 // crashes records which processes are suspected to have crashed, and which have certainly ended. It
@@ -75,9 +81,7 @@ func (s *crashes) proofs() map[string]uint64 {
 
 // forget removes the processes for which obsolete returns true.
 func (s *crashes) forget(obsolete func(node string, incarnation uint64) bool) {
-	s.mu.Lock()
-	ended := maps.Clone(s.ended)
-	s.mu.Unlock()
+	ended := s.proofs() // obsolete must not run while mu is held
 	maps.DeleteFunc(ended, func(n string, i uint64) bool { return !obsolete(n, i) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,61 +90,70 @@ func (s *crashes) forget(obsolete func(node string, incarnation uint64) bool) {
 
 // Suspect reports that a connection to the node broke. If the node has crashed, the leader gets to
 // know it. It never blocks.
-func (c *Cluster) Suspect(node string) {
-	if node == c.cfg.Node {
-		return
+func (c *Cluster) Suspect(node string) { c.detector.suspect(node) }
+
+// crashDetector notices within milliseconds that the process of another node has ended. It does not
+// change after Open.
+type crashDetector struct {
+	self    string
+	log     *slog.Logger
+	metrics *metrics
+	node    *agree.Node
+	port    *control.Port
+	tracker *tracker
+	crashes *crashes
+	found   func() // called after each new crash
+}
+
+func (d *crashDetector) suspect(node string) {
+	if node != d.self {
+		d.metrics.suspicions.Inc()
+		d.crashes.suspect(node)
 	}
-	c.metrics.suspicions.Inc()
-	c.crashes.suspect(node)
 }
 
 // confirmCrashes checks the suspected nodes.
-func (c *Cluster) confirmCrashes() {
-	for {
-		select {
-		case <-c.crashes.wake:
-		case <-c.ctx.Done():
-			return
-		}
+func (d *crashDetector) confirmCrashes(ctx context.Context) {
+	for pause(ctx, d.crashes.wake) {
 		var checks sync.WaitGroup
-		for node := range c.crashes.take() {
-			checks.Go(func() { c.confirmCrash(node) })
+		for node := range d.crashes.take() {
+			checks.Go(func() { d.confirmCrash(ctx, node) })
 		}
 		checks.Wait() // a check takes at most a tenth of a second
 	}
 }
 
-func (c *Cluster) confirmCrash(node string) {
-	p, ok := c.tracker.peer(node)
-	if !ok || !c.prober.Confirm(c.ctx, controlAt(p)) || !c.crashes.prove(node, p.Meta.Started) {
+func (d *crashDetector) confirmCrash(ctx context.Context, node string) {
+	p, ok := d.tracker.peer(node)
+	if !ok || !(watch.Prober{}).Confirm(ctx, controlAt(p)) || !d.crashes.prove(node, p.Meta.Started) {
 		return
 	}
-	c.metrics.crashes.Inc()
-	c.log.Debug("the process of a node has ended", "peer", node) // gossip reports it later, too
-	wake(c.outbox.wake)
-	wake(c.wakeLead)
-	if c.node.Leader() == node && c.isNextLeader() {
-		if err := c.node.Elect(); err != nil {
-			c.log.Debug("the election of a new leader begins later", "error", err)
+	d.metrics.crashes.Inc()
+	d.log.Debug("the process of a node has ended", "peer", node) // gossip reports it later, too
+	d.found()
+	if d.node.Leader() == node && d.isNextLeader() {
+		if err := d.node.Elect(); err != nil {
+			d.log.Debug("the election of a new leader begins later", "error", err)
 		}
 	}
 }
 
 // isNextLeader reports whether this node is the first of the voters that are alive. Only one node may
 // begin an election at once, because otherwise the votes would be split.
-func (c *Cluster) isNextLeader() bool {
-	servers, err := c.node.Servers()
-	if err != nil {
-		return false
-	}
-	next := ""
-	for _, s := range servers {
-		p, here := c.tracker.peer(s.Node)
-		if s.Voter && here && !c.crashes.proven(s.Node, p.Meta.Started) && (next == "" || s.Node < next) {
-			next = s.Node
+func (d *crashDetector) isNextLeader() bool {
+	alive, _ := d.liveVoters()
+	return len(alive) > 0 && slices.Min(alive) == d.self
+}
+
+// liveVoters returns the names of the voters that are alive, and the number of all voters.
+func (d *crashDetector) liveVoters() (alive []string, all int) {
+	voters := d.node.Voters()
+	for _, s := range voters {
+		if p, ok := d.tracker.peer(s.Node); ok && !d.crashes.proven(s.Node, p.Meta.Started) {
+			alive = append(alive, s.Node)
 		}
 	}
-	return next == c.cfg.Node
+	return alive, len(voters)
 }
 
 // reconnectPause is the pause before a broken connection is opened again.
@@ -148,7 +161,7 @@ const reconnectPause = 300 * time.Millisecond
 
 // holdConnections keeps an idle connection to every other node. When a process ends, its
 // connections break at once, long before gossip notices it.
-func (c *Cluster) holdConnections() {
+func (d *crashDetector) holdConnections(ctx context.Context) {
 	type process struct {
 		node        string
 		incarnation uint64
@@ -157,52 +170,42 @@ func (c *Cluster) holdConnections() {
 	var holders sync.WaitGroup
 	defer holders.Wait()
 	for {
-		here := map[process]bool{}
-		for _, p := range c.tracker.peers() {
+		alive := map[process]bool{}
+		for _, p := range d.tracker.peers() {
 			who := process{p.Name, p.Meta.Started}
-			here[who] = true
-			if p.Name == c.cfg.Node || held[who] != nil {
+			alive[who] = true
+			if p.Name == d.self || held[who] != nil {
 				continue
 			}
-			ctx, cancel := context.WithCancel(c.ctx)
+			ctx, cancel := context.WithCancel(ctx)
 			held[who] = cancel
-			holders.Go(func() { c.holdConnection(ctx, p.Name, controlAt(p)) })
+			holders.Go(func() { d.holdConnection(ctx, p.Name, controlAt(p)) })
 		}
 		for who, cancel := range held {
-			if !here[who] {
+			if !alive[who] {
 				cancel()
 				delete(held, who)
 			}
 		}
-		select {
-		case <-c.crashes.holdWake:
-		case <-c.ctx.Done():
-			for _, cancel := range held {
-				cancel()
-			}
+		if !pause(ctx, d.crashes.holdWake) {
 			return
 		}
 	}
 }
 
 // holdConnection keeps one connection until ctx ends.
-func (c *Cluster) holdConnection(ctx context.Context, node, address string) {
+func (d *crashDetector) holdConnection(ctx context.Context, node, address string) {
 	for ctx.Err() == nil {
 		held := false
-		err := c.port.Hold(ctx, node, address, func() { held = true })
+		err := d.port.Hold(ctx, node, address, func() { held = true })
 		if ctx.Err() != nil {
 			return
 		}
 		// When the connection broke, the port may still have been open, because the process was ending.
 		if held || errors.Is(err, syscall.ECONNREFUSED) {
-			c.Suspect(node)
+			d.suspect(node)
 		}
-		c.log.Debug("cluster connection broke", "peer", node, "error", err)
-		t := time.NewTimer(reconnectPause)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-		}
-		t.Stop()
+		d.log.Debug("cluster connection broke", "peer", node, "error", err)
+		pause(ctx, time.After(reconnectPause))
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
 	"github.com/parlor-sse/parlor/cluster/control"
 	"github.com/parlor-sse/parlor/cluster/form"
+	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
 // Intervals and times for joining a cluster.
@@ -18,194 +20,241 @@ const (
 	aloneAfter     = 3 * time.Second // time after which a node with Config.Join may form a cluster alone
 )
 
-// form joins or forms a cluster.
-func (c *Cluster) form() {
+// joiner brings this node into a cluster, and decides which other nodes may join it. It implements
+// form.Network, and does not change after Open.
+type joiner struct {
+	cfg     *Config
+	log     *slog.Logger
+	metrics *metrics
+	record  *form.Record
+	node    *agree.Node
+	gossip  *gossip.Gossip
+	net     *network
+	fail    func(error) // stops the node
+}
+
+// form joins or forms a cluster, and then calls joined.
+func (j *joiner) form(ctx context.Context, joined func()) {
 	cfg := form.Config{
-		Node: c.cfg.Node, Expect: c.cfg.Expect, Replicas: c.cfg.Replicas, History: c.cfg.History,
-		Record: c.record, Network: neighbours{c}, Logger: c.log,
+		Node: j.cfg.Node, Expect: j.cfg.Expect, Replicas: j.cfg.Replicas, History: j.cfg.History,
+		Record: j.record, Network: j, Logger: j.log,
 	}
-	if len(c.cfg.Join) > 0 {
+	if len(j.cfg.Join) > 0 {
 		cfg.AloneAfter = aloneAfter
 	}
 	former := form.New(cfg)
 	for {
-		done, err := former.Step(c.ctx, time.Now())
+		done, err := former.Step(ctx, time.Now())
 		if err != nil {
-			c.fail(fmt.Errorf("this node can't store its promise: %w", err))
+			j.fail(fmt.Errorf("this node can't store its promise: %w", err))
 			return
 		}
 		if done {
 			break
 		}
-		if !c.pause(time.After(formEvery)) {
+		if !pause(ctx, time.After(formEvery)) {
 			return
 		}
 	}
-	c.updateMeta()
-	c.refresh()
-	if err := c.bootstrap(); err != nil {
-		c.fail(err)
+	joined()
+	if err := j.bootstrap(); err != nil {
+		j.fail(err)
 	}
 }
 
 // bootstrap starts the Raft group of the cluster if this node has proposed it.
-func (c *Cluster) bootstrap() error {
-	proposal := c.record.Accepted()
-	if proposal == nil || proposal.Proposer != c.cfg.Node || proposal.Cluster != c.record.Cluster() || c.node.Begun() {
+func (j *joiner) bootstrap() error {
+	proposal := j.record.Accepted()
+	if proposal == nil || proposal.Proposer != j.cfg.Node || proposal.Cluster != j.record.Cluster() || j.node.Bootstrapped() {
 		return nil
 	}
 	var servers []agree.Server
 	for _, m := range proposal.Members[:min(len(proposal.Members), agree.MaxVoters)] {
-		if m.Name == c.cfg.Node && m.Raft != c.node.Store() {
+		if m.Name == j.cfg.Node && m.Raft != j.node.Store() {
 			return nil // this node had started it before its store was deleted; other nodes have it
 		}
 		servers = append(servers, agree.Server{Node: m.Name, Store: m.Raft, Address: m.Control})
 	}
-	return c.node.Bootstrap(servers)
+	return j.node.Bootstrap(servers)
 }
 
-// neighbours implements the network of package form.
-type neighbours struct{ c *Cluster }
-
-func (n neighbours) Peers() []form.Peer {
+func (j *joiner) Peers() []form.Peer {
 	var all []form.Peer
-	for _, p := range n.c.gossip.Peers() {
-		all = append(all, form.Peer{Member: asMember(p), Cluster: p.Meta.Cluster, Stored: p.Meta.Stored})
+	for _, p := range j.gossip.Peers() {
+		all = append(all, form.Peer{Member: nodeInfo(p).Member(p.Name, agree.Full), Cluster: p.Meta.Cluster, Stored: p.Meta.Stored})
 	}
 	return all
 }
 
-func (n neighbours) Propose(ctx context.Context, to form.Peer, p form.Proposal) (form.Answer, error) {
+func (j *joiner) Propose(ctx context.Context, to form.Peer, p form.Proposal) (form.Answer, error) {
 	var a form.Answer
-	err := n.ask(ctx, to, askPropose, p, &a)
+	err := j.ask(ctx, to, askPropose, p, &a)
 	return a, err
 }
 
-func (n neighbours) Pending(ctx context.Context, to form.Peer, cluster string) (bool, error) {
+func (j *joiner) Pending(ctx context.Context, to form.Peer, cluster string) (bool, error) {
 	var pending bool
-	err := n.ask(ctx, to, askPending, cluster, &pending)
+	err := j.ask(ctx, to, askPending, cluster, &pending)
 	return pending, err
 }
 
-func (n neighbours) Identify(ctx context.Context, to form.Peer) error {
-	return n.ask(ctx, to, askIdentify, n.c.identity(), new(identity))
+func (j *joiner) Identify(ctx context.Context, to form.Peer) error {
+	return j.ask(ctx, to, askIdentify, j.identity(), new(identity))
 }
 
-func (n neighbours) ask(ctx context.Context, to form.Peer, kind string, in, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	err := n.c.port.Call(ctx, to.Member.Name, to.Member.Control, kind, in, out)
-	n.c.checkRefusal(err)
-	return err
-}
-
-// checkRefusal fails the node if another one has refused it for good.
-func (c *Cluster) checkRefusal(err error) {
-	var no *control.Refusal
-	if errors.As(err, &no) && no.Final {
-		c.fail(no)
+// ask sends a request. It stops this node if the other one refuses it for good.
+func (j *joiner) ask(ctx context.Context, to form.Peer, kind string, in, out any) error {
+	err := j.net.callAt(ctx, to.Member.Name, to.Member.Control, kind, in, out)
+	if no, ok := errors.AsType[*control.Refusal](err); ok && no.Final {
+		j.fail(no)
 	}
+	return err
 }
 
 // introduce sends this node's identity to the nodes in Config.Join until a leader has confirmed the
 // ring. A node that does not fit into the cluster gets a refusal.
-func (c *Cluster) introduce() {
+func (j *joiner) introduce(ctx context.Context, confirmed func() bool) {
 	for {
-		seeds := c.gossip.Seeds().Addresses
+		seeds := j.gossip.Seeds().Addresses
 		for _, seed := range seeds {
-			if seed != c.gossip.Address() {
-				c.introduceTo(seed)
+			if host, port, err := splitAddress(seed); err == nil && seed != j.gossip.Address() {
+				_ = j.Identify(ctx, form.Peer{Member: agree.Member{Control: join(host, port+1)}}) // only a refusal matters
 			}
 		}
-		select {
-		case <-c.confirmed:
+		if confirmed() {
 			return
-		default:
 		}
 		again := introduceEvery
 		if len(seeds) == 0 { // their names are not resolved yet
 			again = formEvery
 		}
-		if !c.pause(time.After(again)) {
+		if !pause(ctx, time.After(again)) {
 			return
 		}
 	}
 }
 
-// introduceTo sends this node's identity to the node with this gossip address.
-func (c *Cluster) introduceTo(seed string) {
-	host, port, err := splitAddress(seed)
-	if err != nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
-	defer cancel()
-	err = c.port.Call(ctx, "", join(host, port+1), askIdentify, c.identity(), new(identity))
-	c.checkRefusal(err)
+// identity is what nodes tell each other at the first contact.
+type identity struct {
+	Node        string `json:"node"`
+	Incarnation uint64 `json:"incarnation"`
+	Cluster     string `json:"cluster,omitempty"`
+	Replicas    int    `json:"replicas"`
+	History     int    `json:"history"`
 }
 
-// confirmEvery is how often a node asks which document is the newest.
-const confirmEvery = 50 * time.Millisecond
-
-// confirm waits until this node has published a document that was the leader's newest at some
-// moment after the start.
-func (c *Cluster) confirm() {
-	var target uint64
-	for c.pause(time.After(confirmEvery)) {
-		if target == 0 {
-			target = c.leaderDocument()
-		}
-		if relayed := c.relayed.Load(); target == 0 && relayed != nil {
-			target = relayed.Agreed
-		}
-		if target != 0 && c.published.document().Number >= target {
-			close(c.confirmed)
-			return
-		}
+func (j *joiner) identity() identity {
+	return identity{
+		Node: j.cfg.Node, Incarnation: j.cfg.Incarnation, Cluster: j.record.Cluster(),
+		Replicas: j.cfg.Replicas, History: j.cfg.History,
 	}
 }
 
-// leaderDocument returns the number of the leader's newest document, or zero if there is no
-// confirmed leader.
-func (c *Cluster) leaderDocument() uint64 {
-	leader := c.node.Leader()
-	if leader == "" {
-		return 0
+func identityOf(p gossip.Peer) identity {
+	return identity{
+		Node: p.Name, Incarnation: p.Meta.Started, Cluster: p.Meta.Cluster,
+		Replicas: int(p.Meta.Replicas), History: int(p.Meta.History),
 	}
-	if leader == c.cfg.Node {
-		if c.node.Catch() != nil {
-			return 0
-		}
-		doc, _ := c.node.Document()
-		return doc.Number
-	}
-	if s, err := c.statusOf(leader); err == nil && s.Leading {
-		return s.Document
-	}
-	return 0
 }
 
-// Ready waits until this node knows a ring that a leader has confirmed since the start. It returns
-// an error if ctx ends first, and ErrClosed after Close.
-func (c *Cluster) Ready(ctx context.Context) error {
-	select {
-	case <-c.confirmed:
-		return nil
+// conflict is the reason why two nodes can't be in the same cluster.
+type conflict struct {
+	code     string
+	sentence string
+	newcomer string // the node that has to stop
+}
+
+// findConflict returns why two nodes can't be in the same cluster, or nil. If they belong to
+// different clusters, the one that has contacted the other has to stop. Both nodes get the same
+// result.
+func findConflict(caller, other identity) *conflict {
+	newcomer := caller
+	switch {
+	case caller.Cluster == "" && other.Cluster == "" && other.Incarnation > caller.Incarnation,
+		caller.Cluster != "" && other.Cluster == "":
+		newcomer = other
+	}
+	q := &conflict{newcomer: newcomer.Node}
+	switch {
+	case caller.Node == other.Node && caller.Incarnation != other.Incarnation:
+		q.code, q.newcomer = "name", caller.Node
+		q.sentence = fmt.Sprintf("another running node has the name %q: give this node another name", caller.Node)
+	case caller.Cluster != "" && other.Cluster != "" && caller.Cluster != other.Cluster:
+		q.code = "cluster"
+		q.sentence = fmt.Sprintf("node %q belongs to cluster %s, and %q to cluster %s: start %q with an empty data directory, or without %q in --join",
+			caller.Node, caller.Cluster, other.Node, other.Cluster, caller.Node, other.Node)
+	case caller.Replicas != other.Replicas:
+		q.code = "replicas"
+		q.sentence = fmt.Sprintf("node %q is set to %d replicas, and %q to %d: all nodes need the same",
+			caller.Node, caller.Replicas, other.Node, other.Replicas)
+	case caller.History != other.History:
+		q.code = "history"
+		q.sentence = fmt.Sprintf("node %q is set to a history of %d, and %q to %d: all nodes need the same",
+			caller.Node, caller.History, other.Node, other.History)
 	default:
-	}
-	select {
-	case <-c.confirmed:
 		return nil
-	case <-c.ctx.Done():
-		return ErrClosed
-	case <-ctx.Done():
-		return fmt.Errorf("wait for the ring: %w", context.Cause(ctx))
 	}
+	return q
 }
 
-// contact is the maximum age of the last message from a leader for Quorate.
-const contact = time.Second
+// admit returns an error for peers that gossip has to ignore.
+func (j *joiner) admit(p gossip.Peer) error {
+	q := findConflict(identityOf(p), j.identity())
+	if q == nil || q.code == "name" { // gossip itself handles equal names
+		return nil
+	}
+	j.metrics.refused.WithLabelValues(q.code).Inc()
+	if q.newcomer == j.cfg.Node && q.code != "cluster" {
+		j.fail(errors.New(q.sentence))
+	}
+	return errors.New(q.sentence)
+}
 
-// Quorate reports whether this node had contact with a leader in the last second, or leads itself
-// with a majority. It is cheap and never blocks.
-func (c *Cluster) Quorate() bool { return c.View() != nil && c.inContact() }
+// answerIdentify checks another node's identity and returns this node's.
+func (j *joiner) answerIdentify(from string, caller identity) (any, error) {
+	me := j.identity()
+	if caller.Node != from {
+		return nil, j.net.refuse("name", true, "node %q asks in the name of %q", from, caller.Node)
+	}
+	q := findConflict(caller, me)
+	switch {
+	case q == nil:
+	case q.newcomer == caller.Node:
+		j.metrics.refused.WithLabelValues(q.code).Inc()
+		j.log.Warn("cluster refused a node", "peer", caller.Node, "why", q.sentence)
+		return nil, j.net.refuse(q.code, true, "%s", q.sentence)
+	default:
+		j.fail(errors.New(q.sentence))
+	}
+	return me, nil
+}
+
+// answerPropose accepts the proposal of a new cluster, or returns the reason for refusing it.
+func (j *joiner) answerPropose(from string, p form.Proposal) (any, error) {
+	switch {
+	case p.Proposer != from || p.Cluster == "":
+		return nil, j.net.refuse("proposal", false, "node %q proposes in the name of %q", from, p.Proposer)
+	case p.Replicas != j.cfg.Replicas || p.History != j.cfg.History:
+		return form.Answer{Reason: fmt.Sprintf("node %q is set to %d replicas and a history of %d, and %q to %d and %d: all nodes need the same",
+			from, p.Replicas, p.History, j.cfg.Node, j.cfg.Replicas, j.cfg.History)}, nil
+	case p.Expect != j.cfg.Expect:
+		return form.Answer{Reason: fmt.Sprintf("node %q expects %d nodes, and %q expects %d", from, p.Expect, j.cfg.Node, j.cfg.Expect)}, nil
+	}
+	ok, err := j.record.Accept(p)
+	if err != nil {
+		j.fail(err)
+		return nil, err
+	}
+	a := form.Answer{Accepted: ok}
+	if proposal := j.record.Accepted(); !ok && proposal != nil && j.record.Cluster() == "" {
+		a.Proposer = proposal.Proposer
+	} else if !ok {
+		a.Reason = fmt.Sprintf("node %q belongs to a cluster already", j.cfg.Node)
+	}
+	return a, nil
+}
+
+// answerPending says whether this node's proposal may still succeed.
+func (j *joiner) answerPending(_ string, cluster string) (any, error) {
+	return j.record.Pending(cluster), nil
+}

@@ -1,130 +1,158 @@
 package cluster
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
+	"github.com/parlor-sse/parlor/cluster/form"
 	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // Intervals of a leader's work.
 const (
-	leadEvery   = 100 * time.Millisecond // some conditions only depend on time
-	votersEvery = 500 * time.Millisecond
-	surveyEvery = 400 * time.Millisecond
-	askTimeout  = 500 * time.Millisecond
+	leadEvery    = 100 * time.Millisecond // some conditions only depend on time
+	votersEvery  = 500 * time.Millisecond
+	serversEvery = 400 * time.Millisecond
 )
 
 // maxSteps is the maximum number of changes before a leader reads the state of the nodes again.
 const maxSteps = 32
 
+// leader changes the ring and the voters while this node leads.
+type leader struct {
+	// Static after Open.
+	self     string
+	rules    agree.Rules
+	log      *slog.Logger
+	metrics  *metrics
+	record   *form.Record
+	node     *agree.Node
+	net      *network
+	tracker  *tracker
+	detector *crashDetector
+	trouble  func() string // see Cluster.Trouble
+	wake     chan struct{} // has a token while there may be something to do
+
+	synced atomic.Pointer[map[string]bool] // servers without a vote that have the whole Raft log; set by begin and checkServers
+
+	mu      sync.Mutex
+	reports map[string]report // guarded by mu; the newest one of each node
+}
+
 // term is the state of a leader while it leads. Only lead uses it.
 type term struct {
-	since     time.Time
-	version   uint64    // of the current ring
-	ringSince time.Time // when this leader first saw it
-	adjusted  time.Time
-	refused   uint64    // the last ring change that had to wait, so that it is counted once
-	sees      time.Time // when gossip last reported most voters as alive
-	yielded   time.Time // when another node was last asked to lead
+	since       time.Time
+	version     uint64    // of the current ring
+	ringSince   time.Time // when this leader first saw it
+	adjusted    time.Time
+	refused     uint64    // the last ring change that had to wait, so that it is counted once
+	majority    time.Time // when gossip last reported most voters as alive
+	transferred time.Time // when another node was last asked to lead
 }
 
 // lead does the leader's work while this node leads.
-func (c *Cluster) lead() {
-	var r *term
+func (l *leader) lead(ctx context.Context) {
+	var t *term
 	for {
 		var again <-chan time.Time // never yields at other nodes
-		if c.node.Leading() {
+		if l.node.Leading() {
 			again = tick.Next(leadEvery)
 		}
 		select {
-		case leading := <-c.node.Leadership():
-			if r = nil; leading {
-				r = c.begin()
+		case leading := <-l.node.Leadership():
+			if t = nil; leading {
+				t = l.begin()
 			}
-		case <-c.wakeLead:
+		case <-l.wake:
 		case <-again:
-		case <-c.ctx.Done():
+		case <-ctx.Done():
 			return
 		}
 		switch {
-		case !c.node.Leading():
-			r = nil
-		case r == nil:
-			r = c.begin()
+		case !l.node.Leading():
+			t = nil
+		case t == nil:
+			t = l.begin()
 		}
-		if r != nil {
-			c.makeChanges(r)
+		if t != nil {
+			l.makeChanges(t)
 		}
 	}
 }
 
 // begin returns a new term when this node knows all earlier changes.
-func (c *Cluster) begin() *term {
-	if err := c.node.Catch(); err != nil {
-		c.log.Debug("cluster leader can't begin yet", "error", err)
+func (l *leader) begin() *term {
+	if err := l.node.Barrier(); err != nil {
+		l.log.Debug("cluster leader can't begin yet", "error", err)
 		return nil
 	}
-	c.inbox.setReady(nil) // of an earlier term
-	return &term{since: time.Now(), sees: time.Now()}
+	l.synced.Store(&map[string]bool{}) // drop those of an earlier term
+	return &term{since: time.Now(), majority: time.Now()}
 }
 
 // makeChanges proposes all changes that are necessary now.
-func (c *Cluster) makeChanges(r *term) {
-	blind := c.hearsTooFew()
-	if c.handOverLead(r, blind); blind {
+func (l *leader) makeChanges(t *term) {
+	tooFew := l.tooFewAlive()
+	if l.transferIfUnfit(t, tooFew); tooFew {
 		return
 	}
 	for range maxSteps {
-		doc, _ := c.node.Document()
+		doc, _ := l.node.Document()
 		if !doc.Formed() {
-			if !c.first() {
+			if !l.proposeFirst() {
 				return
 			}
 			continue
 		}
-		next, reason, due := c.next(r, doc)
+		next, reason, due := l.next(t, doc)
 		if !due {
 			break
 		}
-		if err := c.node.Propose(next); err != nil {
-			c.log.Debug("cluster change was not agreed", "reason", reason, "error", err)
+		if err := l.node.Propose(next); err != nil {
+			l.log.Debug("cluster change was not agreed", "reason", reason, "error", err)
 			if !errors.Is(err, agree.ErrStale) {
 				return
 			}
 			continue
 		}
-		c.metrics.changes.WithLabelValues(string(reason)).Inc()
+		l.metrics.changes.WithLabelValues(string(reason)).Inc()
 	}
-	if now := time.Now(); now.Sub(r.adjusted) >= votersEvery {
-		r.adjusted = now
-		c.adjustVoters(r)
+	if now := time.Now(); now.Sub(t.adjusted) >= votersEvery {
+		t.adjusted = now
+		l.adjustVoters(t)
 	}
 }
 
-// first proposes the first document of the cluster. Every first voter knows its members.
-func (c *Cluster) first() bool {
-	proposal := c.record.Accepted()
+// proposeFirst proposes the first document of the cluster. Every first voter knows its members.
+func (l *leader) proposeFirst() bool {
+	proposal := l.record.Accepted()
 	if proposal == nil {
 		return false
 	}
 	doc, err := agree.First(proposal.Cluster, proposal.Replicas, proposal.History, proposal.Members)
 	if err == nil {
-		err = c.node.Propose(doc)
+		err = l.node.Propose(doc)
 	}
 	if err != nil {
-		c.log.Warn("the cluster can't be formed yet", "err", err)
+		l.log.Warn("the cluster can't be formed yet", "err", err)
 		return false
 	}
-	c.log.Info("the cluster is formed", "cluster", proposal.Cluster, "members", names(doc.Last()))
+	l.log.Info("the cluster is formed", "cluster", proposal.Cluster, "members", names(doc.Last()))
 	return true
 }
 
 // next returns the next change: first from the reports of nodes, then from the leader's own
 // observation.
-func (c *Cluster) next(r *term, doc agree.Document) (agree.Document, agree.Reason, bool) {
-	for _, in := range c.inbox.all() {
+func (l *leader) next(t *term, doc agree.Document) (agree.Document, agree.Reason, bool) {
+	for _, in := range l.sortedReports() {
 		if next, news := agree.ReportDone(doc, in.Node, agree.Report{Version: in.Done, Life: in.Life}); news {
 			return next, "done", true
 		}
@@ -132,20 +160,20 @@ func (c *Cluster) next(r *term, doc agree.Document) (agree.Document, agree.Reaso
 			return next, "caught_up", true
 		}
 	}
-	next, change := agree.Plan(doc, c.observe(r, doc), c.rules())
+	next, change := agree.Plan(doc, l.observe(t, doc), l.rules)
 	switch {
 	case change.Refused:
-		if r.refused != change.Ring {
-			r.refused = change.Ring
-			c.metrics.tooMany.Inc()
-			c.log.Warn("the members can't change yet, because rooms still have to move after earlier changes", "change", change.String())
+		if t.refused != change.Ring {
+			t.refused = change.Ring
+			l.metrics.tooMany.Inc()
+			l.log.Warn("the members can't change yet, because rooms still have to move after earlier changes", "change", change.String())
 		}
 		return doc, "", false
 	case change.Reason == agree.ReasonNone:
 		return doc, "", false
 	}
 	if what := changes[change.Reason]; what != "" {
-		c.log.Info(what, "peers", change.Nodes)
+		l.log.Info(what, "peers", change.Nodes)
 	}
 	return next, change.Reason, true
 }
@@ -165,68 +193,58 @@ var changes = map[agree.Reason]string{
 	agree.ReasonMoved:     "nodes have new addresses",
 }
 
-func (c *Cluster) observe(r *term, doc agree.Document) agree.Observation {
+func (l *leader) observe(t *term, doc agree.Document) agree.Observation {
 	now := time.Now()
-	if v := doc.Last().Version; v != r.version {
-		r.version, r.ringSince = v, now
+	if v := doc.Last().Version; v != t.version {
+		t.version, t.ringSince = v, now
 	}
-	o := c.tracker.observe(now, c.crashes.proven)
-	o.Led = now.Sub(r.since)
-	o.RingAge = now.Sub(r.ringSince)
+	o := l.tracker.observe(now, l.detector.crashes.proven)
+	o.Led = now.Sub(t.since)
+	o.RingAge = now.Sub(t.ringSince)
 	return o
 }
 
-func (c *Cluster) rules() agree.Rules {
-	r := agree.DefaultRules()
-	r.DeadAfter, r.GoneAfter = c.cfg.DeadAfter, c.cfg.GoneAfter
-	return r
-}
-
 // adjustVoters changes the voters of the Raft group if necessary, one at a time.
-func (c *Cluster) adjustVoters(r *term) {
-	doc, _ := c.node.Document()
-	servers, err := c.node.Servers()
-	if err != nil || !doc.Formed() {
+func (l *leader) adjustVoters(t *term) {
+	doc, _ := l.node.Document()
+	if !doc.Formed() {
 		return
 	}
-	step := agree.Autopilot(doc, servers, c.observe(r, doc), c.rules(), c.inbox.ready())
+	step := agree.Autopilot(doc, l.node.Servers(), l.observe(t, doc), l.rules, *l.synced.Load())
 	if step.Action == agree.NoAction {
 		return
 	}
-	if step.Server.Node == c.cfg.Node && step.Action != agree.AddVoter && step.Action != agree.AddServer {
-		err = c.node.HandOver() // the next leader changes this node
+	var err error
+	if step.Server.Node == l.self && step.Action != agree.AddVoter && step.Action != agree.AddServer {
+		err = l.node.TransferLeadership() // the next leader changes this node
 	} else {
-		err = c.node.Tend(step)
+		err = l.node.ChangeGroup(step)
 	}
 	if err != nil {
-		c.log.Warn("can't change the voters of the cluster yet, trying again", "action", step.Action, "peer", step.Server.Node, "err", err)
+		l.log.Warn("can't change the voters of the cluster yet, trying again", "action", step.Action, "peer", step.Server.Node, "err", err)
 		return
 	}
-	r.adjusted = time.Time{} // the next change may follow at once
-	c.log.Info("the voters of the cluster change", "action", step.Action, "peer", step.Server.Node)
+	t.adjusted = time.Time{} // the next change may follow at once
+	l.log.Info("the voters of the cluster change", "action", step.Action, "peer", step.Server.Node)
 }
 
-// survey asks servers without a vote how much of the Raft log they have, while this node leads.
-func (c *Cluster) survey() {
-	for c.pause(tick.Next(surveyEvery)) {
-		if !c.node.Leading() {
-			continue
-		}
-		servers, err := c.node.Servers()
-		if err != nil {
+// checkServers asks servers without a vote how much of the Raft log they have, while this node leads.
+func (l *leader) checkServers(ctx context.Context) {
+	for pause(ctx, tick.Next(serversEvery)) {
+		if !l.node.Leading() {
 			continue
 		}
 		ready := map[string]bool{}
-		for _, s := range servers {
-			committed := c.node.Committed()
-			if s.Voter || s.Node == c.cfg.Node {
+		for _, s := range l.node.Servers() {
+			committed := l.node.Committed()
+			if s.Voter || s.Node == l.self {
 				continue
 			}
-			if st, err := c.statusOf(s.Node); err == nil && st.Raft == s.Store && st.Applied >= committed {
+			if st, err := l.net.statusOf(s.Node); err == nil && st.Raft == s.Store && st.Applied >= committed {
 				ready[s.Node] = true
 			}
 		}
-		c.inbox.setReady(ready)
+		l.synced.Store(&ready)
 	}
 }
 
@@ -236,73 +254,74 @@ const (
 	// silentAfter is how long a write of Raft may hang before this node sends no more Raft
 	// messages.
 	silentAfter = 2 * time.Second
-	// yieldEvery is how often a leader with a problem asks another node to lead.
-	yieldEvery = time.Second
-	// blindFor is how long gossip may report too few nodes before the leader asks another node
+	// transferEvery is how often a leader with a problem asks another node to lead.
+	transferEvery = time.Second
+	// tooFewFor is how long gossip may report too few nodes before the leader asks another node
 	// to lead.
-	blindFor = 5 * time.Second
+	tooFewFor = 5 * time.Second
 )
 
-// SetTrouble says in a few words why this node can't own rooms at the moment. An empty text means
-// that it can. Meanwhile other nodes own its rooms, and lead, as long as most nodes with rooms
-// work. It does not block.
-func (c *Cluster) SetTrouble(why string) {
-	if why == c.Trouble() {
-		return
-	}
-	c.trouble.Store(&why)
-	c.updateMeta()
-	wake(c.wakeLead)
-}
-
-// Trouble returns the last text of SetTrouble.
-func (c *Cluster) Trouble() string {
-	if why := c.trouble.Load(); why != nil {
-		return *why
-	}
-	return ""
-}
-
-// Hangs returns how long Raft has been waiting for a write to the disk, or 0. It never blocks.
-func (c *Cluster) Hangs() time.Duration { return c.node.Hangs() }
-
 // watchDisk stops Raft messages while the disk hangs, so that another node becomes the leader.
-func (c *Cluster) watchDisk() {
-	for c.pause(tick.Next(diskEvery)) {
-		c.node.Silence(c.node.Hangs() >= silentAfter)
+func (l *leader) watchDisk(ctx context.Context) {
+	for pause(ctx, tick.Next(diskEvery)) {
+		l.node.Silence(l.node.Hangs() >= silentAfter)
 	}
 }
 
-// hearsTooFew reports whether gossip of this leader reports less than a majority of the voters as
+// tooFewAlive reports whether gossip of this leader reports less than a majority of the voters as
 // alive, although most voters follow it. Then its own gossip does not work, or has not heard yet that
 // nodes are back after a crash, and it must not remove the others.
-func (c *Cluster) hearsTooFew() bool {
-	servers, err := c.node.Servers()
-	voters, here := 0, 0
-	for _, s := range servers {
-		if !s.Voter {
-			continue
-		}
-		voters++
-		if p, ok := c.tracker.peer(s.Node); ok && !c.crashes.proven(s.Node, p.Meta.Started) {
-			here++
-		}
-	}
-	return err == nil && 2*here <= voters
+func (l *leader) tooFewAlive() bool {
+	alive, voters := l.detector.liveVoters()
+	return 2*len(alive) <= voters
 }
 
-// handOverLead asks another node to lead if this one has a problem, or has heard too few nodes for
+// transferIfUnfit asks another node to lead if this one has a problem, or has heard too few nodes for
 // long.
-func (c *Cluster) handOverLead(r *term, blind bool) {
-	if !blind {
-		r.sees = time.Now()
+func (l *leader) transferIfUnfit(t *term, tooFew bool) {
+	if !tooFew {
+		t.majority = time.Now()
 	}
-	troubled := c.Trouble() != "" && time.Since(r.since) >= c.rules().TroubleAfter
-	if !troubled && time.Since(r.sees) < blindFor || time.Since(r.yielded) < yieldEvery {
+	troubled := l.trouble() != "" && time.Since(t.since) >= l.rules.TroubleAfter
+	if !troubled && time.Since(t.majority) < tooFewFor || time.Since(t.transferred) < transferEvery {
 		return
 	}
-	r.yielded = time.Now()
-	if err := c.node.HandOver(); err != nil {
-		c.log.Debug("no other node leads yet", "error", err)
+	t.transferred = time.Now()
+	if err := l.node.TransferLeadership(); err != nil {
+		l.log.Debug("no other node leads yet", "error", err)
 	}
+}
+
+// answerReport receives another node's report.
+func (l *leader) answerReport(from string, r report) (any, error) {
+	if r.Node != from && r.By != from || len(r.Crashed) > agree.MaxMembers {
+		return nil, l.net.refuse("report", false, "node %q reports in the name of %q", from, r.Node)
+	}
+	if !l.node.Leading() {
+		return nil, l.net.refuse("not_leader", false, "node %q does not lead", l.self)
+	}
+	l.takeReport(r)
+	return nil, nil
+}
+
+// takeReport processes a report at the leader.
+func (l *leader) takeReport(r report) {
+	l.mu.Lock()
+	if _, ok := l.reports[r.Node]; ok || len(l.reports) < agree.MaxMembers { // else the node repeats it
+		l.reports[r.Node] = r
+	}
+	l.mu.Unlock()
+	for node, incarnation := range r.Crashed {
+		if p, ok := l.tracker.peer(node); ok && p.Meta.Started == incarnation {
+			l.detector.suspect(node) // the leader checks it itself
+		}
+	}
+	wake(l.wake)
+}
+
+// sortedReports returns the reports, sorted by node.
+func (l *leader) sortedReports() []report {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.SortedFunc(maps.Values(l.reports), func(a, b report) int { return cmp.Compare(a.Node, b.Node) })
 }

@@ -21,7 +21,7 @@ func TestMembersAndMetrics(t *testing.T) {
 		}
 	}, "n1", "n2")
 	n.Start("n1", "n2")
-	n.Obey("n1", "n2")
+	n.ReportDone("n1", "n2")
 	n.Ring("n1", "n2")
 	front := n.Add("f1")
 	front.Config.Roles, front.Config.HTTP = []cluster.Role{cluster.RoleFront}, "http://f1"

@@ -19,7 +19,7 @@ type metrics struct {
 	control    *prometheus.CounterVec
 }
 
-func newMetrics(reg prometheus.Registerer, c *Cluster) (*metrics, error) {
+func newMetrics(c *Cluster) *metrics {
 	set := metricset.New("cluster")
 	m := &metrics{
 		set:        set,
@@ -32,32 +32,18 @@ func newMetrics(reg prometheus.Registerer, c *Cluster) (*metrics, error) {
 		control:    set.CounterVec("control_refused_total", "Refused connections and requests for cluster control, by reason.", "reason"),
 	}
 	set.Flag("quorate", "1 if this node is in contact with most voting nodes, else 0.", c.Quorate)
-	set.Gauge("replicas", "Replicas that each room should have.", func() float64 {
-		if v := c.View(); v != nil {
-			return float64(v.Replicas)
-		}
-		return 0
-	})
-	set.Gauge("room_members", "Members of the ring with replicas of rooms.", func() float64 {
-		if v := c.View(); v != nil {
-			return float64(len(v.Holders()))
-		}
-		return 0
-	})
-	set.Gauge("ring_version", "Version of the current ring.", func() float64 {
-		if v := c.View(); v != nil {
-			return float64(v.Ring().Version())
-		}
-		return 0
-	})
-	set.Gauge("rings_unretired", "Rings that are in use, including older ones whose rooms have not moved yet.", func() float64 {
-		if v := c.View(); v != nil {
-			return float64(len(v.Rings))
-		}
-		return 0
-	})
-	set.Gauge("handover_pending", "Members of the current ring that still have rooms to hand over.", func() float64 {
-		return float64(c.View().pending())
-	})
-	return m, set.Register(reg)
+	ofView := func(name, help string, value func(*View) int) {
+		set.Gauge(name, help, func() float64 {
+			if v := c.View(); v != nil {
+				return float64(value(v))
+			}
+			return 0
+		})
+	}
+	ofView("replicas", "Replicas that each room should have.", func(v *View) int { return v.Replicas })
+	ofView("room_members", "Members of the ring with replicas of rooms.", func(v *View) int { return len(v.Holders()) })
+	ofView("ring_version", "Version of the current ring.", func(v *View) int { return int(v.Ring().Version()) })
+	ofView("rings_unretired", "Rings that are in use, including older ones whose rooms have not moved yet.", func(v *View) int { return len(v.Rings) })
+	ofView("handover_pending", "Members of the current ring that still have rooms to hand over.", (*View).pending)
+	return m
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parlor-sse/parlor/cluster/durable"
+	"github.com/parlor-sse/parlor/cluster/statefile"
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
@@ -26,7 +26,7 @@ func ReadPast(dir string) (*Past, error) {
 	var record struct {
 		Node string `json:"node"`
 	}
-	err := durable.Load(filepath.Join(dir, recordFile), &record)
+	err := statefile.Load(filepath.Join(dir, recordFile), &record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,7 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/durable"
+	"github.com/parlor-sse/parlor/cluster/statefile"
 	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
@@ -32,7 +31,7 @@ type publication struct {
 
 func openPublished(path string) (*published, error) {
 	var doc agree.Document
-	if err := durable.Load(path, &doc); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := statefile.Load(path, &doc); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read the ring: %w", err)
 	}
 	if err := doc.Validate(); err != nil {
@@ -65,7 +64,7 @@ func (p *published) put(doc agree.Document, leader string) (bool, error) {
 		return false, err
 	}
 	if doc.Number > before.doc.Number {
-		if err := durable.Save(p.path, doc); err != nil {
+		if err := statefile.Save(p.path, doc); err != nil {
 			return false, err
 		}
 	}
@@ -115,14 +114,7 @@ func (p *publication) ring(r agree.Ring) *Ring {
 func ringOf(r agree.Ring) (*Ring, error) {
 	var members []Member
 	for _, m := range r.Members {
-		member := Member{Name: m.Name, Address: m.Actors, Life: m.Life, State: State(m.State), Lost: m.Lost}
-		if m.Front {
-			member.Roles = append(member.Roles, RoleFront)
-		}
-		if m.Room {
-			member.Roles = append(member.Roles, RoleRoom)
-		}
-		members = append(members, member)
+		members = append(members, Member{Name: m.Name, Address: m.Actors, Roles: rolesOf(m), Life: m.Life, State: State(m.State), Lost: m.Lost})
 	}
 	return NewRing(r.Version, members)
 }
@@ -142,17 +134,17 @@ func (c *Cluster) Watch() (*View, <-chan struct{}) {
 const pollEvery = 200 * time.Millisecond
 
 // publish publishes each new document.
-func (c *Cluster) publish() {
+func (c *Cluster) publish(ctx context.Context) {
 	for {
 		doc, changed := c.node.Document()
-		if !c.publishOne(c.newest(doc)) {
+		if !c.publishOne(c.contact.newest(doc)) {
 			return
 		}
 		select {
 		case <-changed:
 		case <-c.node.LeaderChanges():
 		case <-tick.Next(pollEvery):
-		case <-c.ctx.Done():
+		case <-ctx.Done():
 			return
 		}
 	}
@@ -165,13 +157,13 @@ func (c *Cluster) publishOne(doc agree.Document) bool {
 			c.fail(err)
 			return false
 		}
-		if err := c.adopt(doc.Cluster); err != nil {
+		if err := c.joinCluster(doc.Cluster); err != nil {
 			c.fail(err)
 			return false
 		}
 	}
 	before := c.published.now.Load()
-	news, err := c.published.put(doc, c.leader())
+	news, err := c.published.put(doc, c.contact.leader())
 	if err != nil {
 		c.fail(fmt.Errorf("this node can't store the ring: %w", err))
 		return false
@@ -191,13 +183,12 @@ func (c *Cluster) publishOne(doc agree.Document) bool {
 		c.log.Info("all rooms are handed over", "ring", now.doc.Last().Version)
 	}
 	c.updateDirectory()
-	wake(c.outbox.wake)
-	wake(c.wakeLead)
+	c.changed()
 	return true
 }
 
-// adopt records that the node belongs to the cluster.
-func (c *Cluster) adopt(cluster string) error {
+// joinCluster records that the node belongs to the cluster.
+func (c *Cluster) joinCluster(cluster string) error {
 	if c.record.Cluster() == cluster {
 		return nil
 	}
@@ -237,118 +228,4 @@ func (c *Cluster) checkSettings(doc agree.Document) error {
 		return fmt.Errorf("this node belongs to cluster %s, but its ring to cluster %s", c.record.Cluster(), doc.Cluster)
 	}
 	return nil
-}
-
-const (
-	askOthersEvery = 200 * time.Millisecond // how often a node without a leader asks others
-	askOthersMost  = 3                      // how many nodes it asks at a time
-)
-
-// news is what a node tells another one that has no contact with the leader.
-type news struct {
-	Leader   string          `json:"leader"`             // may be empty
-	Agreed   uint64          `json:"agreed"`             // number of the leader's newest document
-	Document *agree.Document `json:"document,omitempty"` // nil if the other node has it already
-}
-
-// relayedNews is the latest news from another node.
-type relayedNews struct {
-	at time.Time
-	news
-}
-
-// fresh reports whether the news is recent enough to count as contact with the leader.
-func (h *relayedNews) fresh() bool { return h != nil && time.Since(h.at) < contact }
-
-// inContact reports whether this node had contact with a leader lately, directly or through another
-// node.
-func (c *Cluster) inContact() bool { return c.node.InContact(contact) || c.relayed.Load().fresh() }
-
-// leader returns the name of the leader, from this node or from news.
-func (c *Cluster) leader() string {
-	if leader := c.node.Leader(); leader != "" {
-		return leader
-	}
-	if relayed := c.relayed.Load(); relayed.fresh() {
-		return relayed.Leader
-	}
-	return ""
-}
-
-// askOthers asks other nodes for news while this one has no contact with the leader. So a node
-// still knows the ring if only its connection to the leader is broken.
-func (c *Cluster) askOthers() {
-	next := 0
-	for c.pause(tick.Next(askOthersEvery)) {
-		if c.node.InContact(contact) {
-			continue
-		}
-		peers := c.tracker.peers()
-		for range min(askOthersMost, len(peers)) {
-			next++
-			if c.askOne(peers[next%len(peers)].Name) {
-				next-- // ask the same node next time
-				break
-			}
-		}
-	}
-}
-
-// askOne asks a node for news, and reports whether that node has contact with a leader.
-func (c *Cluster) askOne(node string) bool {
-	address, ok := c.controlOf(node)
-	if !ok || node == c.cfg.Node {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
-	defer cancel()
-	var n news
-	err := c.port.Call(ctx, node, address, askNews, c.published.document().Number, &n)
-	if err != nil || n.Agreed == 0 || n.Document != nil && n.Document.Validate() != nil {
-		return false
-	}
-	if before := c.relayed.Load(); n.Document == nil && before != nil {
-		n.Document = before.Document // this node may not have published it yet
-	}
-	c.relayed.Store(&relayedNews{at: time.Now(), news: n})
-	if c.leaderNotHeard() == n.Leader && n.Leader != "" {
-		at, _ := c.controlOf(n.Leader)
-		c.log.Warn("this node has no connection to the leader, and gets the ring from other nodes; look for a firewall between the two",
-			"peer", n.Leader, "address", at)
-	}
-	return true
-}
-
-// leaderNotHeard returns the leader if other nodes have contact with it and this one has had none
-// for a while, else "".
-func (c *Cluster) leaderNotHeard() string {
-	if time.Since(c.tracker.began) < outOfContact {
-		return "" // the leader may not know this node yet
-	}
-	if relayed := c.relayed.Load(); relayed.fresh() && !c.node.InContact(outOfContact) {
-		return relayed.Leader
-	}
-	return ""
-}
-
-// answerNews sends the newest document to another node. A document is always agreed by a majority,
-// so any node may pass it on.
-func (c *Cluster) answerNews(_ context.Context, _ string, body json.RawMessage) (any, error) {
-	var known uint64
-	if err := json.Unmarshal(body, &known); err != nil {
-		return nil, err
-	}
-	n := news{Leader: c.node.Leader(), Agreed: c.leaderDocument()}
-	if doc := c.published.document(); doc.Number > known {
-		n.Document = &doc
-	}
-	return n, nil
-}
-
-// newest returns the newer one of this document and that in the latest news.
-func (c *Cluster) newest(doc agree.Document) agree.Document {
-	if relayed := c.relayed.Load(); relayed != nil && relayed.Document != nil && relayed.Document.Number > doc.Number {
-		return *relayed.Document
-	}
-	return doc
 }

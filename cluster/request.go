@@ -4,10 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
 
 	"github.com/parlor-sse/parlor/cluster/control"
-	"github.com/parlor-sse/parlor/cluster/form"
-	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
 // Requests between nodes, with the types of request and answer.
@@ -21,178 +22,69 @@ const (
 	askPassOn   = "pass on"  // report: nothing
 )
 
-// openPort opens the port for Raft and control. Requests wait until the node is open.
-func (c *Cluster) openPort() error {
-	handlers := map[string]control.Handler{
-		askIdentify: c.answerIdentify,
-		askPropose:  c.answerPropose,
-		askPending:  c.answerPending,
-		askReport:   c.answerReport,
-		askStatus:   c.answerStatus,
-		askNews:     c.answerNews,
-		askPassOn:   c.answerPassOn,
+// handlers returns the handlers of all requests. They wait until the node is open.
+func (c *Cluster) handlers() map[string]control.Handler {
+	return map[string]control.Handler{
+		askIdentify: handler(c.opened, c.joiner.answerIdentify),
+		askPropose:  handler(c.opened, c.joiner.answerPropose),
+		askPending:  handler(c.opened, c.joiner.answerPending),
+		askReport:   handler(c.opened, c.leader.answerReport),
+		askStatus:   handler(c.opened, c.answerStatus),
+		askNews:     handler(c.opened, c.contact.answerNews),
+		askPassOn:   handler(c.opened, c.reporter.answerPassOn),
 	}
-	for kind, h := range handlers {
-		handlers[kind] = func(ctx context.Context, from string, body json.RawMessage) (any, error) {
-			select {
-			case <-c.opened:
-				return h(ctx, from, body)
-			case <-ctx.Done():
-				return nil, ctx.Err()
-			}
+}
+
+// handler returns a handler that waits until opened is closed, and decodes the request for answer.
+func handler[T any](opened <-chan struct{}, answer func(from string, request T) (any, error)) control.Handler {
+	return func(ctx context.Context, from string, body json.RawMessage) (any, error) {
+		if !pause(ctx, opened) {
+			return nil, ctx.Err()
 		}
+		var request T
+		if err := json.Unmarshal(body, &request); err != nil && len(body) > 0 {
+			return nil, err
+		}
+		return answer(from, request)
 	}
-	var err error
-	c.port, err = control.Open(control.Config{
-		Node: c.cfg.Node, Bind: c.hosts.control, TLS: c.cfg.TLS, Logger: c.log, Handlers: handlers,
-		Refused: func(reason string) { c.metrics.control.WithLabelValues(reason).Inc() },
-	})
-	return err
+}
+
+// askTimeout is the timeout of a request to another node.
+const askTimeout = 500 * time.Millisecond
+
+// network sends requests to other nodes. It may be used from any goroutine.
+type network struct {
+	// Static after Open.
+	ctx     context.Context // ends with Close
+	port    *control.Port
+	log     *slog.Logger
+	metrics *metrics
+
+	directory atomic.Pointer[directory]
+}
+
+// call sends a request to a node, and decodes the answer into out, unless out is nil.
+func (n *network) call(node, kind string, in, out any) error {
+	address, ok := n.controlOf(node)
+	if !ok {
+		return fmt.Errorf("the address of node %q is unknown", node)
+	}
+	return n.callAt(n.ctx, node, address, kind, in, out)
+}
+
+// callAt is call for a node that may not be in the directory.
+func (n *network) callAt(ctx context.Context, node, address, kind string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	return n.port.Call(ctx, node, address, kind, in, out)
 }
 
 // refuse counts a refusal and returns it.
-func (c *Cluster) refuse(code string, final bool, sentence string, args ...any) error {
-	c.metrics.control.WithLabelValues(code).Inc()
+func (n *network) refuse(code string, final bool, sentence string, args ...any) error {
+	n.metrics.control.WithLabelValues(code).Inc()
 	r := &control.Refusal{Code: code, Message: fmt.Sprintf(sentence, args...), Final: final}
-	c.log.Debug("cluster request refused", "reason", code, "why", r.Message)
+	n.log.Debug("cluster request refused", "reason", code, "why", r.Message)
 	return r
-}
-
-// identity is what nodes tell each other at the first contact.
-type identity struct {
-	Node        string `json:"node"`
-	Incarnation uint64 `json:"incarnation"`
-	Cluster     string `json:"cluster,omitempty"`
-	Replicas    int    `json:"replicas"`
-	History     int    `json:"history"`
-}
-
-func (c *Cluster) identity() identity {
-	return identity{
-		Node: c.cfg.Node, Incarnation: c.cfg.Incarnation, Cluster: c.record.Cluster(),
-		Replicas: c.cfg.Replicas, History: c.cfg.History,
-	}
-}
-
-func identityOf(p gossip.Peer) identity {
-	return identity{
-		Node: p.Name, Incarnation: p.Meta.Started, Cluster: p.Meta.Cluster,
-		Replicas: int(p.Meta.Replicas), History: int(p.Meta.History),
-	}
-}
-
-// conflict is the reason why two nodes can't be in the same cluster.
-type conflict struct {
-	code     string
-	sentence string
-	newcomer string // the node that has to stop
-}
-
-// findConflict returns why two nodes can't be in the same cluster, or nil. If they belong to
-// different clusters, the one that has contacted the other has to stop. Both nodes get the same
-// result.
-func findConflict(asks, other identity) *conflict {
-	newcomer := asks
-	switch {
-	case asks.Cluster == "" && other.Cluster == "" && other.Incarnation > asks.Incarnation,
-		asks.Cluster != "" && other.Cluster == "":
-		newcomer = other
-	}
-	q := &conflict{newcomer: newcomer.Node}
-	switch {
-	case asks.Node == other.Node && asks.Incarnation != other.Incarnation:
-		q.code, q.newcomer = "name", asks.Node
-		q.sentence = fmt.Sprintf("another running node has the name %q: give this node another name", asks.Node)
-	case asks.Cluster != "" && other.Cluster != "" && asks.Cluster != other.Cluster:
-		q.code = "cluster"
-		q.sentence = fmt.Sprintf("node %q belongs to cluster %s, and %q to cluster %s: start %q with an empty data directory, or without %q in --join",
-			asks.Node, asks.Cluster, other.Node, other.Cluster, asks.Node, other.Node)
-	case asks.Replicas != other.Replicas:
-		q.code = "replicas"
-		q.sentence = fmt.Sprintf("node %q is set to %d replicas, and %q to %d: all nodes need the same",
-			asks.Node, asks.Replicas, other.Node, other.Replicas)
-	case asks.History != other.History:
-		q.code = "history"
-		q.sentence = fmt.Sprintf("node %q is set to a history of %d, and %q to %d: all nodes need the same",
-			asks.Node, asks.History, other.Node, other.History)
-	default:
-		return nil
-	}
-	return q
-}
-
-// admit returns an error for peers that gossip has to ignore.
-func (c *Cluster) admit(p gossip.Peer) error {
-	q := findConflict(identityOf(p), c.identity())
-	if q == nil || q.code == "name" { // gossip itself handles equal names
-		return nil
-	}
-	c.metrics.refused.WithLabelValues(q.code).Inc()
-	if q.newcomer == c.cfg.Node && q.code != "cluster" {
-		c.fail(fmt.Errorf("%s", q.sentence))
-	}
-	return fmt.Errorf("%s", q.sentence)
-}
-
-// answerIdentify checks another node's identity and returns this node's.
-func (c *Cluster) answerIdentify(_ context.Context, from string, body json.RawMessage) (any, error) {
-	var asks identity
-	if err := json.Unmarshal(body, &asks); err != nil {
-		return nil, err
-	}
-	me := c.identity()
-	if asks.Node != from {
-		return nil, c.refuse("name", true, "node %q asks in the name of %q", from, asks.Node)
-	}
-	q := findConflict(asks, me)
-	switch {
-	case q == nil:
-	case q.newcomer == asks.Node:
-		c.metrics.refused.WithLabelValues(q.code).Inc()
-		c.log.Warn("cluster refused a node", "peer", asks.Node, "why", q.sentence)
-		return nil, c.refuse(q.code, true, "%s", q.sentence)
-	default:
-		c.fail(fmt.Errorf("%s", q.sentence))
-	}
-	return me, nil
-}
-
-// answerPropose accepts the proposal of a new cluster, or returns the reason for refusing it.
-func (c *Cluster) answerPropose(_ context.Context, from string, body json.RawMessage) (any, error) {
-	var p form.Proposal
-	if err := json.Unmarshal(body, &p); err != nil {
-		return nil, err
-	}
-	switch {
-	case p.Proposer != from || p.Cluster == "":
-		return nil, c.refuse("proposal", false, "node %q proposes in the name of %q", from, p.Proposer)
-	case p.Replicas != c.cfg.Replicas || p.History != c.cfg.History:
-		return form.Answer{Reason: fmt.Sprintf("node %q is set to %d replicas and a history of %d, and %q to %d and %d: all nodes need the same",
-			from, p.Replicas, p.History, c.cfg.Node, c.cfg.Replicas, c.cfg.History)}, nil
-	case p.Expect != c.cfg.Expect:
-		return form.Answer{Reason: fmt.Sprintf("node %q expects %d nodes, and %q expects %d", from, p.Expect, c.cfg.Node, c.cfg.Expect)}, nil
-	}
-	ok, err := c.record.Accept(p)
-	if err != nil {
-		c.fail(err)
-		return nil, err
-	}
-	a := form.Answer{Accepted: ok}
-	if proposal := c.record.Accepted(); !ok && proposal != nil && c.record.Cluster() == "" {
-		a.Proposer = proposal.Proposer
-	} else if !ok {
-		a.Reason = fmt.Sprintf("node %q belongs to a cluster already", c.cfg.Node)
-	}
-	return a, nil
-}
-
-// answerPending says whether this node's proposal may still succeed.
-func (c *Cluster) answerPending(_ context.Context, _ string, body json.RawMessage) (any, error) {
-	var cluster string
-	if err := json.Unmarshal(body, &cluster); err != nil {
-		return nil, err
-	}
-	return c.record.Pending(cluster), nil
 }
 
 // status is a node's position in Raft.
@@ -203,7 +95,7 @@ type status struct {
 	Document uint64 `json:"document"` // number of its newest document
 }
 
-func (c *Cluster) answerStatus(context.Context, string, json.RawMessage) (any, error) {
+func (c *Cluster) answerStatus(string, struct{}) (any, error) {
 	s := status{Raft: c.node.Store(), Applied: c.node.Applied()}
 	s.Leading = c.node.Leading() && c.node.Verify() == nil
 	doc, _ := c.node.Document()
@@ -212,14 +104,33 @@ func (c *Cluster) answerStatus(context.Context, string, json.RawMessage) (any, e
 }
 
 // statusOf asks a node for its status.
-func (c *Cluster) statusOf(node string) (status, error) {
-	var s status
-	address, ok := c.controlOf(node)
-	if !ok {
-		return s, fmt.Errorf("the address of node %s is unknown", node)
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, askTimeout)
-	defer cancel()
-	err := c.port.Call(ctx, node, address, askStatus, nil, &s)
+func (n *network) statusOf(node string) (s status, err error) {
+	err = n.call(node, askStatus, nil, &s)
 	return s, err
+}
+
+// directory has the addresses of the nodes. It is immutable.
+type directory struct {
+	actors  map[string]string // name: host:port
+	control map[string]string // name: host:port
+	nodes   map[string]string // host:port of actors: name
+}
+
+// put sets the addresses of a node. If another node had this address before, its entry is removed,
+// because nodes may take each other's addresses.
+func (d *directory) put(name, actors, control string) {
+	if was, taken := d.nodes[actors]; taken && was != name {
+		delete(d.actors, was)
+		delete(d.control, was)
+	}
+	if before, known := d.actors[name]; known && d.nodes[before] == name {
+		delete(d.nodes, before)
+	}
+	d.actors[name], d.control[name], d.nodes[actors] = actors, control, name
+}
+
+// controlOf returns the address of a node's Raft and control.
+func (n *network) controlOf(node string) (address string, ok bool) {
+	address, ok = n.directory.Load().control[node]
+	return address, ok
 }

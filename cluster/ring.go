@@ -219,10 +219,10 @@ func (v *View) Holders() []string {
 	return names
 }
 
-// pending returns the number of members that still have to hand over rooms. It works on a nil View.
+// pending returns the number of members that still have to hand over rooms.
 func (v *View) pending() int {
 	n := 0
-	if v != nil && len(v.Rings) > 1 {
+	if len(v.Rings) > 1 {
 		for _, done := range v.Handover {
 			if !done {
 				n++

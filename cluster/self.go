@@ -111,9 +111,9 @@ func actorsAt(p gossip.Peer) string { return at(p, p.Meta.Actors) }
 
 func at(p gossip.Peer, port uint16) string { return join(p.Host, int(port)) }
 
-// sighting returns a peer in the form of package agree.
-func sighting(p gossip.Peer) agree.Sighting {
-	return agree.Sighting{
+// nodeInfo returns a peer in the form of package agree.
+func nodeInfo(p gossip.Peer) agree.NodeInfo {
+	return agree.NodeInfo{
 		Life:    p.Meta.Life,
 		Raft:    p.Meta.Raft,
 		Control: controlAt(p),
@@ -124,10 +124,25 @@ func sighting(p gossip.Peer) agree.Sighting {
 	}
 }
 
-// asMember returns a peer as a member of the first ring.
-func asMember(p gossip.Peer) agree.Member {
-	s := sighting(p)
-	return agree.Member{
-		Name: p.Name, Life: s.Life, Raft: s.Raft, Control: s.Control, Actors: s.Actors, Front: s.Front, Room: s.Room,
+// SetTrouble says in a few words why this node can't own rooms at the moment. An empty text means
+// that it can. Meanwhile other nodes own its rooms, and lead, as long as most nodes with rooms
+// work. It does not block.
+func (c *Cluster) SetTrouble(why string) {
+	if why == c.Trouble() {
+		return
 	}
+	c.trouble.Store(&why)
+	c.updateMeta()
+	wake(c.leader.wake)
 }
+
+// Trouble returns the last text of SetTrouble.
+func (c *Cluster) Trouble() string {
+	if why := c.trouble.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+// Hangs returns how long Raft has been waiting for a write to the disk, or 0. It never blocks.
+func (c *Cluster) Hangs() time.Duration { return c.node.Hangs() }

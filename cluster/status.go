@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
 // MemberStatus describes a node for operators.
@@ -33,32 +32,38 @@ type MemberStatus struct {
 // Members returns all members of the ring, and other nodes that are alive, sorted by name. It never
 // blocks.
 func (c *Cluster) Members() []MemberStatus {
-	peers := map[string]gossip.Peer{}
-	for _, p := range c.tracker.peers() {
-		peers[p.Name] = p
-	}
 	all := map[string]MemberStatus{}
-	for name, p := range peers {
-		all[name] = MemberStatus{
-			Name: name, Address: actorsAt(p), HTTP: p.Meta.HTTP, Roles: rolesOf(p.Meta.Roles), State: "joining", Life: p.Meta.Life, Here: true, Trouble: p.Meta.Trouble,
-		}
-	}
 	v := c.View()
 	if v != nil {
 		for _, m := range v.Ring().Members() {
-			s := MemberStatus{
-				Name: m.Name, Address: m.Address, Roles: m.Roles, State: m.State.String(), Life: m.Life, Handover: v.Handover[m.Name],
-			}
-			if p, here := peers[m.Name]; here {
-				s.Address, s.HTTP, s.Here, s.Trouble = actorsAt(p), p.Meta.HTTP, true, p.Meta.Trouble
-			} else {
-				s.State = "dead"
-			}
-			all[m.Name] = s
+			all[m.Name] = MemberStatus{Address: m.Address, Roles: m.Roles, State: m.State.String(), Life: m.Life, Handover: v.Handover[m.Name]}
 		}
 	}
-	c.markServers(all, peers, v)
-	return slices.SortedFunc(maps.Values(all), func(a, b MemberStatus) int { return cmp.Compare(a.Name, b.Name) })
+	stores := map[string]string{}
+	for _, p := range c.tracker.peers() {
+		s, member := all[p.Name]
+		if !member {
+			s = MemberStatus{Roles: rolesOf(nodeInfo(p).Member(p.Name, agree.Full)), State: "joining", Life: p.Meta.Life}
+		}
+		s.Address, s.HTTP, s.Here, s.Trouble = actorsAt(p), p.Meta.HTTP, true, p.Meta.Trouble
+		all[p.Name], stores[p.Name] = s, p.Meta.Raft
+	}
+	var list []MemberStatus
+	voters, unreachable := c.node.Voters(), c.contact.unreachableLeader()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		s := all[name]
+		s.Name, s.Self = name, name == c.cfg.Node
+		if v != nil {
+			s.Leader, s.Unheard = name == v.Leader, name == unreachable
+		}
+		if !s.Here {
+			s.State = "dead"
+		}
+		// If a node's disk was emptied, the vote of its old store does not count.
+		s.Voter = slices.ContainsFunc(voters, func(o agree.Server) bool { return o.Node == name && (!s.Here || o.Store == stores[name]) })
+		list = append(list, s)
+	}
+	return list
 }
 
 // Waiting returns a sentence that says why the cluster can't work at the moment and what to do, or
@@ -71,37 +76,12 @@ func (c *Cluster) Waiting() string {
 	return "this node waits: " + why + "; " + remedy
 }
 
-// markServers adds which nodes vote, which one leads, and which one is this node. If a node's disk
-// was emptied, the vote of its old store does not count.
-func (c *Cluster) markServers(all map[string]MemberStatus, peers map[string]gossip.Peer, v *View) {
-	mark := func(name string, set func(*MemberStatus)) {
-		if s, ok := all[name]; ok {
-			set(&s)
-			all[name] = s
-		}
-	}
-	mark(c.cfg.Node, func(s *MemberStatus) { s.Self = true })
-	if v != nil {
-		mark(v.Leader, func(s *MemberStatus) { s.Leader = true })
-		mark(c.leaderNotHeard(), func(s *MemberStatus) { s.Unheard = true })
-	}
-	servers, err := c.node.Servers()
-	if err != nil {
-		return
-	}
-	for _, server := range servers {
-		if p, here := peers[server.Node]; server.Voter && (!here || p.Meta.Raft == server.Store) {
-			mark(server.Node, func(s *MemberStatus) { s.Voter = true })
-		}
-	}
-}
-
-func rolesOf(set gossip.Roles) []Role {
+func rolesOf(m agree.Member) []Role {
 	var roles []Role
-	if set.Has(gossip.RoleFront) {
+	if m.Front {
 		roles = append(roles, RoleFront)
 	}
-	if set.Has(gossip.RoleRoom) {
+	if m.Room {
 		roles = append(roles, RoleRoom)
 	}
 	return roles
@@ -123,16 +103,14 @@ type readiness struct {
 // moved. Only then is it safe to stop another node. Call it regularly from one goroutine.
 func (c *Cluster) Unready() string {
 	cut := c.CutOff()
-	select {
-	case <-c.confirmed:
-	default:
+	if !c.contact.isConfirmed() {
 		return c.withReason("This node waits for most nodes of its cluster")
 	}
 	if cut {
 		return c.withReason("This node has no contact with most nodes of its cluster")
 	}
 	v := c.View()
-	if !c.counts(v) {
+	if !c.isFullMember(v) {
 		c.readiness.returned, c.readiness.ready = true, false
 	}
 	if c.readiness.ready {
@@ -146,9 +124,7 @@ func (c *Cluster) Unready() string {
 // CutOff reports whether this node has lost contact with most nodes of its cluster for a while.
 // Call it from the goroutine of Unready.
 func (c *Cluster) CutOff() bool {
-	select {
-	case <-c.confirmed:
-	default:
+	if !c.contact.isConfirmed() {
 		return false
 	}
 	now := time.Now()
@@ -166,8 +142,8 @@ func (c *Cluster) withReason(sentence string) string {
 	return sentence + "."
 }
 
-// counts reports whether this node is a full member of the ring, with its current store.
-func (c *Cluster) counts(v *View) bool {
+// isFullMember reports whether this node is a full member of the ring, with its current store.
+func (c *Cluster) isFullMember(v *View) bool {
 	me := v.Ring().Member(c.cfg.Node)
 	return me != nil && me.State == StateFull && me.Life == c.cfg.Life
 }
@@ -198,17 +174,9 @@ func (c *Cluster) whyNotReady(v *View) string {
 // votes reports whether this node has a vote, or the cluster has the maximum number of voters
 // without it.
 func (c *Cluster) votes() bool {
-	servers, err := c.node.Servers()
-	voters := 0
-	for _, s := range servers {
-		if s.Voter {
-			voters++
-		}
-		if s.Voter && s.Node == c.cfg.Node && s.Store == c.node.Store() {
-			return true
-		}
-	}
-	return err == nil && voters >= agree.MaxVoters
+	voters := c.node.Voters()
+	self := func(s agree.Server) bool { return s.Node == c.cfg.Node && s.Store == c.node.Store() }
+	return len(voters) >= agree.MaxVoters || slices.ContainsFunc(voters, self)
 }
 
 const (
@@ -217,8 +185,8 @@ const (
 )
 
 // logWaiting logs which nodes are missing and what to do, as long as too few nodes are in contact.
-func (c *Cluster) logWaiting() {
-	for waited := 1; c.pause(time.After(explainAfter)); waited++ {
+func (c *Cluster) logWaiting(ctx context.Context) {
+	for waited := 1; pause(ctx, time.After(explainAfter)); waited++ {
 		why, remedy := c.waitsFor()
 		if why == "" {
 			waited = 0
@@ -236,29 +204,21 @@ func (c *Cluster) waitsFor() (why, remedy string) {
 	if c.Quorate() {
 		return "", ""
 	}
-	servers, err := c.node.Servers()
-	if err != nil {
-		return "", ""
-	}
-	if len(servers) == 0 && c.View() == nil {
+	if len(c.node.Servers()) == 0 && c.View() == nil {
 		return c.waitsToForm()
 	}
 	var missing []string
-	voters := 0
-	for _, s := range servers {
-		if !s.Voter {
-			continue
-		}
-		voters++
+	voters := c.node.Voters()
+	for _, s := range voters {
 		if away, gone := c.tracker.awayFor(s.Node); gone && s.Node != c.cfg.Node {
 			missing = append(missing, fmt.Sprintf("%s (for %v)", s.Node, away.Round(time.Second)))
 		}
 	}
-	if 2*len(missing) < voters {
+	if 2*len(missing) < len(voters) {
 		return "most nodes are in contact, but there is no leader yet",
 			"if this lasts, look for a firewall that blocks the port after that of --cluster"
 	}
-	return fmt.Sprintf("%d of the %d nodes that vote are missing: %s%s", len(missing), voters, strings.Join(missing, ", "), c.unknownNames()),
+	return fmt.Sprintf("%d of the %d nodes that vote are missing: %s%s", len(missing), len(voters), strings.Join(missing, ", "), c.unknownNames()),
 		`start them again. If they are lost for good with their disks, stop this node and use parlor recover`
 }
 
@@ -286,3 +246,23 @@ func (c *Cluster) unknownNames() string {
 	}
 	return "; DNS has no address for " + strings.Join(unknown, ", ")
 }
+
+// Ready waits until this node knows a ring that a leader has confirmed since the start. It returns
+// an error if ctx ends first, and ErrClosed after Close.
+func (c *Cluster) Ready(ctx context.Context) error {
+	if c.contact.isConfirmed() {
+		return nil
+	}
+	select {
+	case <-c.contact.confirmed:
+		return nil
+	case <-c.ctx.Done():
+		return ErrClosed
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the ring: %w", context.Cause(ctx))
+	}
+}
+
+// Quorate reports whether this node had contact with a leader in the last second, or leads itself
+// with a majority. It is cheap and never blocks.
+func (c *Cluster) Quorate() bool { return c.View() != nil && c.contact.inContact() }

@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -15,11 +18,11 @@ import (
 type tracker struct {
 	began time.Time // static after construction
 
-	mu    sync.Mutex
-	alive map[string]gossip.Peer // guarded by mu; nodes of this cluster
-	ill   map[string]time.Time   // guarded by mu; since when nodes in alive have reported a problem
-	away  map[string]absence     // guarded by mu; listed nodes that are not alive
-	alone time.Time              // guarded by mu; when most voters were last out of contact
+	mu         sync.Mutex
+	alive      map[string]gossip.Peer // guarded by mu; nodes of this cluster
+	troubled   map[string]time.Time   // guarded by mu; since when nodes in alive have reported a problem
+	away       map[string]absence     // guarded by mu; listed nodes that are not alive
+	noMajority time.Time              // guarded by mu; when most voters were last out of contact
 }
 
 // absence describes a node that is not alive.
@@ -57,17 +60,13 @@ func (t *tracker) update(now time.Time, cluster string, peers []gossip.Peer, gon
 		}
 		away[name] = a.departed(name, gone)
 	}
-	ill := map[string]time.Time{}
+	troubled := map[string]time.Time{}
 	for name, p := range alive {
-		if p.Meta.Trouble == "" {
-			continue
-		}
-		ill[name] = now
-		if since, known := t.ill[name]; known {
-			ill[name] = since
+		if p.Meta.Trouble != "" {
+			troubled[name] = cmp.Or(t.troubled[name], now)
 		}
 	}
-	t.alive, t.away, t.ill = alive, away, ill
+	t.alive, t.away, t.troubled = alive, away, troubled
 }
 
 // lostContact records that most voters are out of contact now. When they are back, the time that the
@@ -75,7 +74,7 @@ func (t *tracker) update(now time.Time, cluster string, peers []gossip.Peer, gon
 func (t *tracker) lostContact(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.alone = now
+	t.noMajority = now
 }
 
 // departed adds what gossip knows about the end of the node.
@@ -109,16 +108,12 @@ func (t *tracker) awayFor(name string) (time.Duration, bool) {
 func (t *tracker) peers() []gossip.Peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var all []gossip.Peer
-	for _, p := range t.alive {
-		all = append(all, p)
-	}
-	return all
+	return slices.Collect(maps.Values(t.alive))
 }
 
-// anyStays reports whether another node can take rooms: it has the role room, has no problem, and
+// othersCanTakeRooms reports whether another node can take rooms: it has the role room, has no problem, and
 // does not leave.
-func (t *tracker) anyStays(self string) bool {
+func (t *tracker) othersCanTakeRooms(self string) bool {
 	return slices.ContainsFunc(t.peers(), func(p gossip.Peer) bool {
 		return p.Name != self && p.Meta.Roles.Has(gossip.RoleRoom) && !p.Meta.Leaving && p.Meta.Trouble == ""
 	})
@@ -129,22 +124,22 @@ func (t *tracker) anyStays(self string) bool {
 func (t *tracker) observe(now time.Time, crashed func(node string, incarnation uint64) bool) agree.Observation {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	o := agree.Observation{Alive: map[string]agree.Sighting{}, Absent: map[string]agree.Absence{}}
+	o := agree.Observation{Alive: map[string]agree.NodeInfo{}, Absent: map[string]agree.Absence{}}
 	for name, p := range t.alive {
 		if crashed(name, p.Meta.Started) {
 			o.Absent[name] = agree.Absence{Seen: true, Crashed: true}
 			continue
 		}
-		if since, troubled := t.ill[name]; troubled {
+		if since, troubled := t.troubled[name]; troubled {
 			o.Absent[name] = agree.Absence{For: now.Sub(since), Seen: true, Troubled: true}
 			continue
 		}
-		o.Alive[name] = sighting(p)
+		o.Alive[name] = nodeInfo(p)
 	}
 	for name, a := range t.away {
 		since := a.since
-		if t.alone.After(since) {
-			since = t.alone
+		if t.noMajority.After(since) {
+			since = t.noMajority
 		}
 		o.Absent[name] = agree.Absence{
 			For:     now.Sub(since),
@@ -160,13 +155,13 @@ func (t *tracker) observe(now time.Time, crashed func(node string, incarnation u
 const refreshEvery = 400 * time.Millisecond
 
 // follow keeps the tracker and the directory up to date.
-func (c *Cluster) follow() {
+func (c *Cluster) follow(ctx context.Context) {
 	for {
 		c.refresh()
 		select {
 		case <-c.gossip.Changed():
 		case <-tick.Next(refreshEvery):
-		case <-c.ctx.Done():
+		case <-ctx.Done():
 			return
 		}
 	}
@@ -175,29 +170,22 @@ func (c *Cluster) follow() {
 func (c *Cluster) refresh() {
 	now := time.Now()
 	c.tracker.update(now, c.record.Cluster(), c.gossip.Peers(), c.gossip.Gone(), c.listed())
-	if c.hearsTooFew() {
+	if c.leader.tooFewAlive() {
 		c.tracker.lostContact(now)
 	}
-	c.crashes.forget(c.tracker.alivePast)
+	c.detector.crashes.forget(c.tracker.replaced)
 	c.updateDirectory()
-	wake(c.wakeLead)
-	wake(c.crashes.holdWake)
+	wake(c.leader.wake)
+	wake(c.detector.crashes.holdWake)
 }
 
-// alivePast reports whether the node now has a newer process, or is not listed any more.
-func (t *tracker) alivePast(node string, incarnation uint64) bool {
+// replaced reports whether the node now has a newer process, or is not listed any more.
+func (t *tracker) replaced(node string, incarnation uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, here := t.alive[node]
 	_, away := t.away[node]
 	return here && p.Meta.Started != incarnation || !here && !away
-}
-
-// directory has the addresses of the nodes. It is immutable.
-type directory struct {
-	actors  map[string]string // name: host:port
-	control map[string]string // name: host:port
-	nodes   map[string]string // host:port of actors: name
 }
 
 // updateDirectory makes a new directory from gossip and the rings. Concurrent calls may store an
@@ -215,40 +203,21 @@ func (c *Cluster) updateDirectory() {
 			d.put(p.Name, actorsAt(p), controlAt(p))
 		}
 	}
-	c.directory.Store(d)
-}
-
-// put sets the addresses of a node. If another node had this address before, its entry is removed,
-// because nodes may take each other's addresses.
-func (d *directory) put(name, actors, control string) {
-	if was, taken := d.nodes[actors]; taken && was != name {
-		delete(d.actors, was)
-		delete(d.control, was)
-	}
-	if before, known := d.actors[name]; known && d.nodes[before] == name {
-		delete(d.nodes, before)
-	}
-	d.actors[name], d.control[name], d.nodes[actors] = actors, control, name
+	c.net.directory.Store(d)
 }
 
 // Address returns the host:port of a node for connections between rooms, from gossip or else from
 // the newest ring with the node. It never blocks.
 func (c *Cluster) Address(node string) (address string, ok bool) {
-	address, ok = c.directory.Load().actors[node]
+	address, ok = c.net.directory.Load().actors[node]
 	return address, ok
 }
 
 // NodeAt returns the name of the node with this address for connections between rooms. It never
 // blocks.
 func (c *Cluster) NodeAt(address string) (node string, ok bool) {
-	node, ok = c.directory.Load().nodes[address]
+	node, ok = c.net.directory.Load().nodes[address]
 	return node, ok
-}
-
-// controlOf returns the address of a node's Raft and control.
-func (c *Cluster) controlOf(node string) (address string, ok bool) {
-	address, ok = c.directory.Load().control[node]
-	return address, ok
 }
 
 // listed returns the names of all nodes in the rings and in the Raft group.
@@ -259,11 +228,8 @@ func (c *Cluster) listed() []string {
 			all = append(all, m.Name)
 		}
 	}
-	servers, err := c.node.Servers()
-	if err == nil {
-		for _, s := range servers {
-			all = append(all, s.Node)
-		}
+	for _, s := range c.node.Servers() {
+		all = append(all, s.Node)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

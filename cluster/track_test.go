@@ -83,7 +83,7 @@ func TestProvenCrashIsOfOneProcess(t *testing.T) {
 	if o := tr.observe(time.Unix(3, 0), cr.proven); !o.Absent["a"].Crashed {
 		t.Fatalf("forgotten when gossip noticed: %+v", o)
 	}
-	cr.forget(tr.alivePast)
+	cr.forget(tr.replaced)
 	if !cr.proven("a", 7) {
 		t.Fatal("forgotten while it matters")
 	}
@@ -91,13 +91,13 @@ func TestProvenCrashIsOfOneProcess(t *testing.T) {
 	if o := tr.observe(time.Unix(4, 0), cr.proven); len(o.Alive) != 1 {
 		t.Fatalf("the next process is taken for the one before: %+v", o)
 	}
-	cr.forget(tr.alivePast)
+	cr.forget(tr.replaced)
 	if cr.proven("a", 7) || len(cr.proofs()) != 0 {
 		t.Fatal("not forgotten")
 	}
 }
 
-func TestDispute(t *testing.T) {
+func TestFindConflict(t *testing.T) {
 	id := func(node string, incarnation uint64, cluster string, replicas, history int) identity {
 		return identity{node, incarnation, cluster, replicas, history}
 	}

@@ -38,7 +38,7 @@ func TestWaitingNamesWhoIsMissing(t *testing.T) {
 	n.Start("n1", "n2")
 	n.Eventually("two are here", func() bool { return strings.Contains(n.Node("n1").Waiting(), "2 of 3 nodes are in contact: n1, n2") })
 	n.Start("n3")
-	n.Obey("n1", "n2", "n3")
+	n.ReportDone("n1", "n2", "n3")
 	n.Ring("n1", "n2", "n3")
 	n.Eventually("nobody is missing", func() bool { return n.Node("n1").Waiting() == "" && n.Node("n1").Unready() == "" })
 	n.Kill("n2", "n3")

@@ -54,8 +54,8 @@ type group struct {
 	rules   Rules
 }
 
-// here reports whether the server is running.
-func (g group) here(s Server) bool {
+// running reports whether the server is running.
+func (g group) running(s Server) bool {
 	n, ok := g.seen.Alive[s.Node]
 	return ok && n.Raft == s.Store
 }
@@ -63,7 +63,7 @@ func (g group) here(s Server) bool {
 // updateAddress changes the address of servers that have moved.
 func (g group) updateAddress() Step {
 	for _, s := range g.servers {
-		if at := g.seen.Alive[s.Node].Control; g.here(s) && at != s.Address {
+		if at := g.seen.Alive[s.Node].Control; g.running(s) && at != s.Address {
 			s.Address = at
 			if s.Voter {
 				return Step{AddVoter, s}
@@ -92,7 +92,7 @@ func (g group) remove() Step {
 	for _, s := range g.servers {
 		_, alive := g.seen.Alive[s.Node]
 		away := g.seen.Absent[s.Node]
-		if g.here(s) || !alive && !away.Left && away.For < g.rules.GoneAfter {
+		if g.running(s) || !alive && !away.Left && away.For < g.rules.GoneAfter {
 			continue
 		}
 		if !s.Voter || g.majorityWithout() {
@@ -118,7 +118,7 @@ func (g group) demoteLeaving() Step {
 			continue
 		}
 		stay := live
-		if g.here(s) {
+		if g.running(s) {
 			stay--
 		}
 		if stay > (voters-1)/2 {
@@ -132,7 +132,7 @@ func (g group) demoteLeaving() Step {
 // demoteDead takes the vote from a dead server.
 func (g group) demoteDead() Step {
 	for _, s := range g.servers {
-		if s.Voter && !g.here(s) && g.rules.dead(g.seen, s.Node) && g.majorityWithout() {
+		if s.Voter && !g.running(s) && g.rules.dead(g.seen, s.Node) && g.majorityWithout() {
 			return Step{DemoteServer, s}
 		}
 	}
@@ -146,7 +146,7 @@ func (g group) vote(ready map[string]bool) Step {
 		if s.Voter {
 			voters++
 		}
-		if g.here(s) && !g.leaving(s) {
+		if g.running(s) && !g.leaving(s) {
 			running++
 			if s.Voter {
 				live++
@@ -156,7 +156,7 @@ func (g group) vote(ready map[string]bool) Step {
 	if live >= min(MaxVoters, running) {
 		return Step{}
 	}
-	next := slices.IndexFunc(g.servers, func(s Server) bool { return !s.Voter && g.here(s) && !g.leaving(s) && ready[s.Node] })
+	next := slices.IndexFunc(g.servers, func(s Server) bool { return !s.Voter && g.running(s) && !g.leaving(s) && ready[s.Node] })
 	if next < 0 {
 		return Step{}
 	}
@@ -180,7 +180,7 @@ func (g group) voters() (voters, live int) {
 			continue
 		}
 		voters++
-		if g.here(s) {
+		if g.running(s) {
 			live++
 		}
 	}

@@ -24,7 +24,7 @@ func join(d Document, o Observation, _ Rules) (Document, Change) {
 			state = Learner
 		}
 		members = slices.DeleteFunc(members, func(m Member) bool { return m.Name == name })
-		members = append(members, n.member(name, state))
+		members = append(members, n.Member(name, state))
 		if ok {
 			returned = append(returned, name)
 		} else {
@@ -50,8 +50,8 @@ func promote(d Document, o Observation, _ Rules) (Document, Change) {
 	var ready []string
 	for i := range members {
 		m := &members[i]
-		n, here := o.Alive[m.Name]
-		if m.State != Learner || !here || n.Leaving || n.Life != m.Life || !last.caughtUp(d, *m) {
+		n, alive := o.Alive[m.Name]
+		if m.State != Learner || !alive || n.Leaving || n.Life != m.Life || !last.caughtUp(d, *m) {
 			continue
 		}
 		m.State = Full
@@ -70,15 +70,15 @@ func (r Ring) caughtUp(d Document, learner Member) bool {
 	return ok && report.Life == learner.Life && report.Version >= r.Placed && report.Version <= r.Version
 }
 
-// move updates the addresses of members. This makes no new ring, because the members are the same.
-func move(d Document, o Observation, _ Rules) (Document, Change) {
+// updateAddresses updates the addresses of members. This makes no new ring, because the members are the same.
+func updateAddresses(d Document, o Observation, _ Rules) (Document, Change) {
 	next := d.clone()
 	moved := map[string]bool{}
 	for _, r := range next.Rings {
 		for i := range r.Members {
 			m := &r.Members[i]
-			n, here := o.Alive[m.Name]
-			if !here || m.Raft == n.Raft && m.Control == n.Control && m.Actors == n.Actors {
+			n, alive := o.Alive[m.Name]
+			if !alive || m.Raft == n.Raft && m.Control == n.Control && m.Actors == n.Actors {
 				continue
 			}
 			m.Raft, m.Control, m.Actors = n.Raft, n.Control, n.Actors
@@ -130,7 +130,7 @@ func removeTroubled(d Document, o Observation, r Rules) (Document, Change) {
 	holders := d.Last().Holders()
 	working := len(holders)
 	for _, m := range holders {
-		if _, here := o.Alive[m.Name]; !here {
+		if _, alive := o.Alive[m.Name]; !alive {
 			working--
 		}
 	}
@@ -152,7 +152,7 @@ func startLeaving(d Document, o Observation, _ Rules) (Document, Change) {
 	members := slices.Clone(d.Last().Members)
 	holders := 0
 	for _, m := range members {
-		if _, here := o.Alive[m.Name]; here && m.Holds() {
+		if _, alive := o.Alive[m.Name]; alive && m.Holds() {
 			holders++
 		}
 	}
@@ -186,8 +186,8 @@ func startLeaving(d Document, o Observation, _ Rules) (Document, Change) {
 func acceptRestarted(d Document, o Observation, r Rules) (Document, Change) {
 	members := slices.Clone(d.Last().Members)
 	restarted := func(m Member) bool {
-		n, here := o.Alive[m.Name]
-		return here && n.Life != m.Life
+		n, alive := o.Alive[m.Name]
+		return alive && n.Life != m.Life
 	}
 	holders := d.Last().Holders()
 	changed := slices.DeleteFunc(slices.Clone(holders), func(m Member) bool { return !restarted(m) })
@@ -216,7 +216,7 @@ func acceptRestarted(d Document, o Observation, r Rules) (Document, Change) {
 // missing reports whether a holder is not alive.
 func missing(holders []Member, o Observation) bool {
 	return slices.ContainsFunc(holders, func(m Member) bool {
-		_, here := o.Alive[m.Name]
-		return !here
+		_, alive := o.Alive[m.Name]
+		return !alive
 	})
 }

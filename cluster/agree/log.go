@@ -3,8 +3,6 @@ package agree
 import (
 	"context"
 	"fmt"
-	"io"
-	"log"
 	"log/slog"
 	"slices"
 	"strings"
@@ -18,17 +16,16 @@ import (
 // raftLog writes Raft's log lines to slog, at lower levels: most of them are about peers that do
 // not answer, which gossip reports better. It writes the same line at most once in repeatAfter.
 type raftLog struct {
+	hclog.Logger // does nothing; for the methods that Raft does not need
+
 	out   *slog.Logger
-	name  string
 	args  []any
 	quiet *repeats
 	muted *atomic.Bool // true during Close, which causes many errors
 }
 
-var _ hclog.Logger = (*raftLog)(nil)
-
 func newRaftLog(out *slog.Logger) *raftLog {
-	return &raftLog{out: out, quiet: &repeats{last: map[string]time.Time{}}, muted: new(atomic.Bool)}
+	return &raftLog{Logger: hclog.NewNullLogger(), out: out, quiet: &repeats{last: map[string]time.Time{}}, muted: new(atomic.Bool)}
 }
 
 // repeats records when lines were last written.
@@ -96,40 +93,12 @@ func attrs(args []any) []any {
 	return args
 }
 
-func (l *raftLog) Trace(msg string, args ...any) { l.Log(hclog.Trace, msg, args...) }
-func (l *raftLog) Debug(msg string, args ...any) { l.Log(hclog.Debug, msg, args...) }
 func (l *raftLog) Info(msg string, args ...any)  { l.Log(hclog.Info, msg, args...) }
 func (l *raftLog) Warn(msg string, args ...any)  { l.Log(hclog.Warn, msg, args...) }
 func (l *raftLog) Error(msg string, args ...any) { l.Log(hclog.Error, msg, args...) }
-
-func (l *raftLog) IsTrace() bool { return false }
-func (l *raftLog) IsDebug() bool { return false }
-func (l *raftLog) IsInfo() bool  { return true }
-func (l *raftLog) IsWarn() bool  { return true }
-func (l *raftLog) IsError() bool { return true }
-
-func (l *raftLog) ImpliedArgs() []any { return l.args }
-func (l *raftLog) Name() string       { return l.name }
 
 func (l *raftLog) With(args ...any) hclog.Logger {
 	next := *l
 	next.args = slices.Concat(l.args, args)
 	return &next
 }
-
-func (l *raftLog) Named(name string) hclog.Logger { return l.ResetNamed(name) }
-
-func (l *raftLog) ResetNamed(name string) hclog.Logger {
-	next := *l
-	next.name = name
-	return &next
-}
-
-func (l *raftLog) SetLevel(hclog.Level)  {}
-func (l *raftLog) GetLevel() hclog.Level { return hclog.Info }
-
-func (l *raftLog) StandardLogger(o *hclog.StandardLoggerOptions) *log.Logger {
-	return log.New(l.StandardWriter(o), "", 0)
-}
-
-func (l *raftLog) StandardWriter(*hclog.StandardLoggerOptions) io.Writer { return io.Discard }

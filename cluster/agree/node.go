@@ -1,6 +1,7 @@
 package agree
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -123,10 +124,7 @@ func (n *Node) config(cfg Config) *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = n.id
 	c.Logger = n.log
-	c.HeartbeatTimeout = cfg.Heartbeat
-	if c.HeartbeatTimeout == 0 {
-		c.HeartbeatTimeout = defaultHeartbeat
-	}
+	c.HeartbeatTimeout = cmp.Or(cfg.Heartbeat, defaultHeartbeat)
 	c.ElectionTimeout = c.HeartbeatTimeout
 	c.LeaderLeaseTimeout = c.HeartbeatTimeout * 5 / 6 // shorter, so that an old leader stops before there is a new one
 	c.CommitTimeout = commitInterval
@@ -153,12 +151,10 @@ func (n *Node) wait(ask func() raft.Future) error {
 	answer := make(chan error, 1)
 	f := ask()
 	go func() { answer <- f.Error() }()
-	timer := time.NewTimer(n.answerTimeout)
-	defer timer.Stop()
 	select {
 	case err := <-answer:
 		return err
-	case <-timer.C:
+	case <-time.After(n.answerTimeout):
 		return errUnanswered
 	}
 }
@@ -170,11 +166,8 @@ func (n *Node) Store() string { return n.store.id }
 // one. After a restart it may be older than before, for a short time.
 func (n *Node) Document() (Document, <-chan struct{}) { return n.fsm.get() }
 
-// Begun reports whether the store belongs to a Raft group.
-func (n *Node) Begun() bool {
-	servers, err := n.Servers()
-	return err != nil || len(servers) > 0 || n.raft.LastIndex() > 0
-}
+// Bootstrapped reports whether the store belongs to a Raft group.
+func (n *Node) Bootstrapped() bool { return len(n.Servers()) > 0 || n.raft.LastIndex() > 0 }
 
 // Bootstrap starts a Raft group with these servers as voters. Call it only once, on one of them,
 // after all of them have agreed.
@@ -228,9 +221,9 @@ func (n *Node) Leadership() <-chan bool { return n.raft.LeaderCh() }
 // Verify asks the majority whether this node is still the leader.
 func (n *Node) Verify() error { return n.wait(n.raft.VerifyLeader) }
 
-// Catch waits until the document contains all earlier changes. A new leader must call it before it
+// Barrier waits until the document contains all earlier changes. A new leader must call it before it
 // proposes changes.
-func (n *Node) Catch() error {
+func (n *Node) Barrier() error {
 	return n.wait(func() raft.Future { return n.raft.Barrier(applyTimeout) })
 }
 
@@ -254,7 +247,7 @@ func (n *Node) Propose(next Document) error {
 	}
 	// Followers learn only with the next entry that this one is agreed, so add one. Close waits
 	// for it.
-	go func() { _ = n.Catch() }()
+	go func() { _ = n.Barrier() }()
 	return nil
 }
 
@@ -265,16 +258,17 @@ func (n *Node) Applied() uint64 { return n.raft.AppliedIndex() }
 func (n *Node) Committed() uint64 { return n.raft.CommitIndex() }
 
 // Servers returns the members of the Raft group that this node knows.
-func (n *Node) Servers() ([]Server, error) {
-	f := n.raft.GetConfiguration()
-	if err := f.Error(); err != nil {
-		return nil, fmt.Errorf("read servers: %w", err)
-	}
+func (n *Node) Servers() []Server {
 	var servers []Server
-	for _, s := range f.Configuration().Servers {
+	for _, s := range n.raft.GetConfiguration().Configuration().Servers { // it neither waits nor fails
 		servers = append(servers, fromRaft(s))
 	}
-	return servers, nil
+	return servers
+}
+
+// Voters returns the Servers that have a vote.
+func (n *Node) Voters() []Server {
+	return slices.DeleteFunc(n.Servers(), func(s Server) bool { return !s.Voter })
 }
 
 // HasVote reports whether a node has a vote. Only an agreed change takes the vote away.
@@ -290,8 +284,8 @@ func (n *Node) HasVote(node string) bool {
 	})
 }
 
-// Tend makes one change of Autopilot. Only the leader can do it.
-func (n *Node) Tend(s Step) error {
+// ChangeGroup makes one change of Autopilot. Only the leader can do it.
+func (n *Node) ChangeGroup(s Step) error {
 	var ask func() raft.Future
 	switch s.Action {
 	case AddServer:
@@ -311,8 +305,8 @@ func (n *Node) Tend(s Step) error {
 	return nil
 }
 
-// HandOver lets another server lead, if this one is the leader.
-func (n *Node) HandOver() error {
+// TransferLeadership lets another server lead, if this one is the leader.
+func (n *Node) TransferLeadership() error {
 	if !n.Leading() {
 		return nil
 	}
@@ -325,12 +319,9 @@ func (n *Node) HandOver() error {
 // Elect lets this server ask for votes at once, and not only when it has heard no leader for the time
 // of a heartbeat. Call it on one server when the leader has certainly ended.
 func (n *Node) Elect() error {
-	servers, err := n.Servers()
-	if err != nil {
-		return err
-	}
+	servers := n.Voters()
 	i := slices.IndexFunc(servers, func(s Server) bool { return s.id() == n.id })
-	if i < 0 || !servers[i].Voter || n.Leading() {
+	if i < 0 || n.Leading() {
 		return nil
 	}
 	// A leader that hands over sends this message to the next one.

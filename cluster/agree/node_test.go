@@ -132,10 +132,10 @@ func TestElect(t *testing.T) {
 func TestEveryQuestionIsAnsweredWhenTheNodeCloses(t *testing.T) {
 	for name, ask := range map[string]func(*Node) error{
 		"verify":   (*Node).Verify,
-		"catch":    (*Node).Catch,
-		"handOver": (*Node).HandOver,
+		"catch":    (*Node).Barrier,
+		"handOver": (*Node).TransferLeadership,
 		"propose":  func(n *Node) error { return n.Propose(Document{Number: 9}) },
-		"tend":     func(n *Node) error { return n.Tend(Step{Action: RemoveServer, Server: Server{Node: "nobody"}}) },
+		"tend":     func(n *Node) error { return n.ChangeGroup(Step{Action: RemoveServer, Server: Server{Node: "nobody"}}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -174,7 +174,7 @@ func TestVoterThatGoesOwesAnAnswer(t *testing.T) {
 	l := listen(t)
 	b := open(t, "b", gated{l, &gate}, defaultHeartbeat)
 	voter := Server{Node: "b", Store: b.Store(), Address: l.Addr().String()}
-	check(t, a.Tend(Step{Action: AddVoter, Server: voter}))
+	check(t, a.ChangeGroup(Step{Action: AddVoter, Server: voter}))
 	gate.Lock()
 	asked, answered := make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -184,7 +184,7 @@ func TestVoterThatGoesOwesAnAnswer(t *testing.T) {
 	for range 32 { // Raft takes at random from what waits for it
 		check(t, a.Bootstrap(nil))
 	}
-	_ = a.Tend(Step{Action: RemoveServer, Server: voter}) // it fails if the lease is over by now
+	_ = a.ChangeGroup(Step{Action: RemoveServer, Server: voter}) // it fails if the lease is over by now
 	closed := make(chan error)
 	go func() { closed <- errors.Join(<-answered, a.Close()) }()
 	select {
@@ -241,14 +241,15 @@ func TestVoteIsLostWhenMostHaveAgreed(t *testing.T) {
 		}
 		return i >= 0
 	})
-	check(t, leader.Catch())
+	check(t, leader.Barrier())
 	away, goes := nodes[0], nodes[1]
 	name, _ := splitID(goes.id)
 	away.Silence(true)
-	go func() { _ = leader.Tend(Step{Action: DemoteServer, Server: Server{Node: name, Store: goes.Store()}}) }()
+	go func() {
+		_ = leader.ChangeGroup(Step{Action: DemoteServer, Server: Server{Node: name, Store: goes.Store()}})
+	}()
 	wait.Until(t, "the change is proposed", func() bool {
-		known, err := leader.Servers()
-		return err == nil && slices.ContainsFunc(known, func(s Server) bool { return s.Node == name && !s.Voter })
+		return slices.ContainsFunc(leader.Servers(), func(s Server) bool { return s.Node == name && !s.Voter })
 	})
 	if !leader.HasVote(name) || !goes.HasVote(name) {
 		t.Error("the vote is gone although most have not agreed to that")
@@ -271,7 +272,7 @@ func three(t *testing.T) []*Node {
 	}
 	check(t, nodes[0].Bootstrap(servers))
 	wait.Until(t, "all know three servers", func() bool {
-		return !slices.ContainsFunc(nodes, func(n *Node) bool { known, err := n.Servers(); return err != nil || len(known) < 3 })
+		return !slices.ContainsFunc(nodes, func(n *Node) bool { return len(n.Servers()) < 3 })
 	})
 	return nodes
 }

@@ -61,7 +61,7 @@ func Plan(d Document, o Observation, r Rules) (Document, Change) {
 		return d, Change{}
 	}
 	for _, rule := range []func(Document, Observation, Rules) (Document, Change){
-		removeDead, removeTroubled, acceptRestarted, startLeaving, retire, lose, find, replace, promote, join, move,
+		removeDead, removeTroubled, acceptRestarted, startLeaving, retire, markLost, markFound, replace, promote, join, updateAddresses,
 	} {
 		if next, c := rule(d, o, r); c.Reason != ReasonNone {
 			return next, c
@@ -80,7 +80,7 @@ func change(d Document, members []Member, reason Reason, nodes []string) (Docume
 	next := d.clone()
 	sortMembers(members)
 	ring := Ring{Version: c.Ring, Placed: c.Ring, Members: members}
-	if last := d.Last(); samePlaces(last, ring) {
+	if last := d.Last(); sameHolders(last, ring) {
 		ring.Placed = last.Placed
 	}
 	next.Rings = append(next.Rings, ring)
@@ -120,7 +120,7 @@ func (d Document) lists(name string) bool {
 // Observation is what the leader knows about the nodes, besides the document.
 type Observation struct {
 	// Alive has the nodes that are alive, according to gossip.
-	Alive map[string]Sighting
+	Alive map[string]NodeInfo
 	// Absent has the members of rings that are not in Alive.
 	Absent map[string]Absence
 
@@ -141,8 +141,8 @@ func (o Observation) allLeaving() bool {
 	return leaving
 }
 
-// Sighting is what a living node says about itself.
-type Sighting struct {
+// NodeInfo is what a living node says about itself.
+type NodeInfo struct {
 	Life    uint64
 	Raft    string // id of its Raft store
 	Control string // host:port
@@ -163,8 +163,8 @@ type Absence struct {
 	Troubled bool
 }
 
-// member returns the node as a member of a ring.
-func (n Sighting) member(name string, s State) Member {
+// Member returns the node as a member of a ring.
+func (n NodeInfo) Member(name string, s State) Member {
 	return Member{
 		Name: name, Life: n.Life, Raft: n.Raft, Control: n.Control, Actors: n.Actors,
 		Front: n.Front, Room: n.Room, State: s,

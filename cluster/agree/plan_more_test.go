@@ -223,7 +223,7 @@ func wander(t *testing.T, random *rand.Rand) {
 		case 1, 2: // here, as another process
 			lives[name] += uint64(random.IntN(2))
 			delete(o.Absent, name)
-			o.Alive[name] = agree.Sighting{Life: lives[name], Front: true, Room: true, Leaving: random.IntN(8) == 0}
+			o.Alive[name] = agree.NodeInfo{Life: lives[name], Front: true, Room: true, Leaving: random.IntN(8) == 0}
 		case 3:
 			report(name)
 		}
@@ -234,7 +234,7 @@ func wander(t *testing.T, random *rand.Rand) {
 	}
 	for _, name := range names {
 		delete(o.Absent, name)
-		o.Alive[name] = agree.Sighting{Life: lives[name], Front: true, Room: true}
+		o.Alive[name] = agree.NodeInfo{Life: lives[name], Front: true, Room: true}
 	}
 	o.Led = time.Hour
 	for range 200 {

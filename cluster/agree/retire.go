@@ -13,7 +13,7 @@ import (
 // have lost messages. But Parlor only promises to keep messages if at most R-W disks lose data.
 func retire(d Document, o Observation, r Rules) (Document, Change) {
 	for i := range len(d.Rings) - 1 {
-		if o.RingAge >= r.RetireAfter && samePlaces(d.Rings[i], d.Rings[i+1]) {
+		if o.RingAge >= r.RetireAfter && sameHolders(d.Rings[i], d.Rings[i+1]) {
 			return dropRing(d, i)
 		}
 	}
@@ -39,13 +39,13 @@ func handedOver(d Document, old Ring, o Observation) bool {
 	for _, m := range holders {
 		report, ok := d.Done[m.Name]
 		done := ok && report.Version >= last.Version
-		_, here := o.Alive[m.Name]
+		_, alive := o.Alive[m.Name]
 		_, member := last.Member(m.Name)
 		switch {
 		case done && report.Life == m.Life:
 		case done || m.Lost:
 			lossy++
-		case here && member:
+		case alive && member:
 			return false // it is going to report
 		default:
 			silent++
@@ -54,24 +54,24 @@ func handedOver(d Document, old Ring, o Observation) bool {
 	if len(holders) == 0 {
 		return true
 	}
-	copies := min(d.Replicas, len(holders))
-	quorum := copies/2 + 1
-	return silent+min(lossy, tolerated(copies)) < quorum
+	replicas := min(d.Replicas, len(holders))
+	quorum := replicas/2 + 1
+	return silent+min(lossy, tolerated(replicas)) < quorum
 }
 
 // tolerated returns how many replicas may lose their last messages without any loss for the room.
 // Of two replicas it is one, because both are read. A single replica must not lose any.
-func tolerated(copies int) int {
-	if copies < 2 {
+func tolerated(replicas int) int {
+	if replicas < 2 {
 		return 0
 	}
-	return max(copies-(copies/2+1), 1)
+	return max(replicas-(replicas/2+1), 1)
 }
 
-// lose marks removed members as lost after a long absence, so that older rings do not wait for them
+// markLost marks removed members as lost after a long absence, so that older rings do not wait for them
 // for ever.
-func lose(d Document, o Observation, r Rules) (Document, Change) {
-	return markLost(d, true, ReasonLost, func(m Member) bool {
+func markLost(d Document, o Observation, r Rules) (Document, Change) {
+	return setLost(d, true, ReasonLost, func(m Member) bool {
 		_, member := d.Last().Member(m.Name)
 		return !member && o.Absent[m.Name].For >= r.GoneAfter
 	})
@@ -84,12 +84,12 @@ func replace(d Document, o Observation, r Rules) (Document, Change) {
 	var members []Member
 	var learners []string
 	for _, m := range last.Members {
-		if _, here := o.Alive[m.Name]; m.Holds() {
-			if here || o.Absent[m.Name].For < r.GoneAfter {
+		if _, alive := o.Alive[m.Name]; m.Holds() {
+			if alive || o.Absent[m.Name].For < r.GoneAfter {
 				return d, Change{}
 			}
 			continue
-		} else if here && m.State == Learner && o.Alive[m.Name].Life == m.Life && !o.Alive[m.Name].Leaving {
+		} else if alive && m.State == Learner && o.Alive[m.Name].Life == m.Life && !o.Alive[m.Name].Leaving {
 			m.State = Full
 			learners = append(learners, m.Name)
 		}
@@ -101,16 +101,16 @@ func replace(d Document, o Observation, r Rules) (Document, Change) {
 	return change(d, members, ReasonReplace, learners)
 }
 
-// find removes that mark from members that are back.
-func find(d Document, o Observation, _ Rules) (Document, Change) {
-	return markLost(d, false, ReasonFound, func(m Member) bool {
-		_, here := o.Alive[m.Name]
-		return here
+// markFound removes the mark of markLost from members that are back.
+func markFound(d Document, o Observation, _ Rules) (Document, Change) {
+	return setLost(d, false, ReasonFound, func(m Member) bool {
+		_, alive := o.Alive[m.Name]
+		return alive
 	})
 }
 
-// markLost sets Lost of matching members in all older rings.
-func markLost(d Document, lost bool, reason Reason, match func(Member) bool) (Document, Change) {
+// setLost sets Lost of matching members in all older rings.
+func setLost(d Document, lost bool, reason Reason, match func(Member) bool) (Document, Change) {
 	next := d.clone()
 	var names []string
 	for _, r := range next.Rings[:len(next.Rings)-1] {

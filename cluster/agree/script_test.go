@@ -92,7 +92,7 @@ func rings(d agree.Document) string {
 func observation(t testing.TB, text string) agree.Observation {
 	t.Helper()
 	o := agree.Observation{
-		Alive: map[string]agree.Sighting{}, Absent: map[string]agree.Absence{},
+		Alive: map[string]agree.NodeInfo{}, Absent: map[string]agree.Absence{},
 		Led: time.Hour, RingAge: time.Hour,
 	}
 	for _, word := range strings.Fields(text) {
@@ -111,7 +111,7 @@ func observation(t testing.TB, text string) agree.Observation {
 			continue
 		}
 		m := members(t, word)[0]
-		o.Alive[m.Name] = agree.Sighting{
+		o.Alive[m.Name] = agree.NodeInfo{
 			Life: m.Life, Front: true, Room: m.Room, Leaving: m.State == agree.Leaving,
 		}
 	}

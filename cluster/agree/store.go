@@ -1,6 +1,7 @@
 package agree
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
@@ -235,9 +236,7 @@ func (s *store) Set(key, val []byte) error {
 // Get reads a stable value, nil if there is none.
 func (s *store) Get(key []byte) (val []byte, err error) {
 	err = s.db.View(func(tx *bolt.Tx) error {
-		if b := tx.Bucket([]byte(bucketStable)).Get(key); b != nil {
-			val = append([]byte{}, b...) // b is only valid during the transaction
-		}
+		val = bytes.Clone(tx.Bucket([]byte(bucketStable)).Get(key)) // the result of Get ends with the transaction
 		return nil
 	})
 	return val, err

@@ -21,9 +21,9 @@ import (
 
 // Net is a set of nodes that know each other's addresses. Only the test's goroutine may use it.
 type Net struct {
-	t     testing.TB
-	nodes []*Node
-	incs  uint64 // the last incarnation of a process
+	t           testing.TB
+	nodes       []*Node
+	incarnation uint64 // the last incarnation of a process
 }
 
 // Node is a node of a Net.
@@ -31,7 +31,7 @@ type Node struct {
 	*cluster.Cluster // nil while the node is stopped
 	Config           cluster.Config
 
-	stop chan struct{} // ends the goroutine of Obey
+	stop chan struct{} // ends the goroutine of ReportDone
 	wait sync.WaitGroup
 }
 
@@ -39,7 +39,7 @@ type Node struct {
 // this size. The function change, if not nil, may change the configuration of a node. At the end of
 // the test, all nodes are closed.
 func New(t testing.TB, change func(*cluster.Config), names ...string) *Net {
-	n := &Net{t: t, incs: uint64(time.Now().UnixNano())}
+	n := &Net{t: t, incarnation: uint64(time.Now().UnixNano())}
 	var join []string
 	for _, name := range names {
 		node := n.add(name)
@@ -95,8 +95,8 @@ func (n *Net) Start(names ...string) {
 	n.t.Helper()
 	for _, name := range names {
 		node := n.Node(name)
-		n.incs++
-		node.Config.Incarnation = n.incs
+		n.incarnation++
+		node.Config.Incarnation = n.incarnation
 		c, err := cluster.Open(node.Config)
 		if err != nil {
 			n.t.Fatalf("start %s: %v", name, err)
@@ -106,9 +106,9 @@ func (n *Net) Start(names ...string) {
 	}
 }
 
-// Obey lets running nodes report for each ring that they have handed over and copied all rooms,
+// ReportDone lets running nodes report for each ring that they have handed over and copied all rooms,
 // like nodes without rooms.
-func (n *Net) Obey(names ...string) {
+func (n *Net) ReportDone(names ...string) {
 	for _, name := range names {
 		node := n.Node(name)
 		c, stop := node.Cluster, node.stop
@@ -146,9 +146,9 @@ func (n *Net) Kill(names ...string) {
 	}
 }
 
-// Unclean gives the stores of stopped nodes a new incarnation, like a crash that may have lost
+// NextLife gives the stores of stopped nodes a new incarnation, like a crash that may have lost
 // data.
-func (n *Net) Unclean(names ...string) {
+func (n *Net) NextLife(names ...string) {
 	for _, name := range names {
 		n.Node(name).Config.Life++
 	}

@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -67,9 +68,6 @@ type Port struct {
 	ctx      context.Context
 	cancel   context.CancelFunc
 	work     sync.WaitGroup
-
-	mu    sync.Mutex
-	conns map[net.Conn]struct{} // guarded by mu; connections that this package reads
 }
 
 // Open opens the port and starts to serve it.
@@ -84,7 +82,6 @@ func Open(cfg Config) (*Port, error) {
 		raft:     make(chan raftConn, acceptBacklog),
 		greeting: make(chan struct{}, maxGreeting),
 		served:   make(chan struct{}, maxServed),
-		conns:    map[net.Conn]struct{}{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.work.Go(p.accept)
@@ -114,16 +111,11 @@ func (p *Port) Accept() (c net.Conn, server string, err error) {
 // Close closes the port and all its control connections, and waits for its goroutines. Accepted
 // Raft connections stay open.
 func (p *Port) Close() error {
+	err := p.listener.Close() // first, so that a node whose connection breaks finds the port closed
 	p.cancel()
-	err := p.listener.Close()
 	if errors.Is(err, net.ErrClosed) {
 		err = nil
 	}
-	p.mu.Lock()
-	for c := range p.conns {
-		c.Close()
-	}
-	p.mu.Unlock()
 	p.work.Wait()
 	for {
 		select {
@@ -138,10 +130,7 @@ func (p *Port) Close() error {
 func (p *Port) accept() {
 	for {
 		c, err := p.listener.Accept()
-		if p.ctx.Err() != nil {
-			if err == nil {
-				c.Close()
-			}
+		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil { // usually too many open files
@@ -156,51 +145,26 @@ func (p *Port) accept() {
 		case p.greeting <- struct{}{}:
 			p.work.Go(func() { p.greet(c) })
 		default:
-			p.refuse(c, "too_many")
+			p.cfg.Refused("too_many")
+			c.Close()
 		}
 	}
 }
 
-func (p *Port) refuse(c net.Conn, reason string) {
-	p.cfg.Refused(reason)
-	c.Close()
-}
-
-// track registers the connection, so that Close closes it. It returns false if the port is already
-// closed.
-func (p *Port) track(c net.Conn) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.ctx.Err() != nil {
-		c.Close()
-		return false
-	}
-	p.conns[c] = struct{}{}
-	return true
-}
-
-func (p *Port) forget(c net.Conn) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.conns, c)
-}
-
 // greet reads the first byte of a new connection.
 func (p *Port) greet(c net.Conn) {
-	if !p.track(c) {
-		<-p.greeting
-		return
-	}
 	raw := c
+	keepOpen := context.AfterFunc(p.ctx, func() { raw.Close() })
+	defer keepOpen()
 	c.SetDeadline(time.Now().Add(greetTimeout))
 	var names []string
 	if p.cfg.TLS != nil {
 		t := tls.Server(c, p.cfg.TLS.Server())
 		if err := t.HandshakeContext(p.ctx); err != nil {
 			<-p.greeting
-			p.forget(raw)
 			p.cfg.Logger.Debug("the control port refused a TLS handshake", "peer", c.RemoteAddr(), "error", err)
-			p.refuse(c, "handshake")
+			p.cfg.Refused("handshake")
+			c.Close()
 			return
 		}
 		names = t.ConnectionState().PeerCertificates[0].DNSNames
@@ -218,7 +182,7 @@ func (p *Port) greet(c net.Conn) {
 			p.cfg.Refused("malformed")
 			break
 		}
-		p.forget(raw)
+		keepOpen()
 		c.SetDeadline(time.Time{})
 		select {
 		case p.raft <- raftConn{c, server}:
@@ -231,6 +195,70 @@ func (p *Port) greet(c net.Conn) {
 	default:
 		p.cfg.Refused("unknown")
 	}
-	p.forget(raw)
 	c.Close()
+}
+
+// typeHold is the request of a connection that stays open, so that the client notices when this
+// process ends.
+const typeHold = "hold"
+
+// serve reads one request from c and answers it. The names are those in the client's certificate,
+// nil without TLS.
+func (p *Port) serve(c net.Conn, names []string) {
+	select {
+	case p.served <- struct{}{}:
+		defer func() { <-p.served }()
+	default:
+		p.cfg.Refused("too_many")
+		return
+	}
+	var q request
+	if err := readFrame(c, &q); err != nil {
+		p.cfg.Refused("malformed")
+		return
+	}
+	c.SetDeadline(time.Now().Add(answerTimeout))
+	if p.cfg.TLS != nil && !slices.Contains(names, q.From) {
+		p.cfg.Refused("name")
+		p.answer(c, nil, &Refusal{
+			Code:    "name",
+			Message: fmt.Sprintf("node %q has a certificate for %q", q.From, names),
+			Final:   true,
+		})
+		return
+	}
+	if q.Type == typeHold {
+		p.answer(c, nil, nil)
+		c.SetDeadline(time.Time{})
+		c.Read(make([]byte, 1)) // returns when the connection ends
+		return
+	}
+	handler, ok := p.cfg.Handlers[q.Type]
+	if !ok {
+		p.cfg.Refused("malformed")
+		p.answer(c, nil, &Refusal{Code: "unknown", Message: fmt.Sprintf("node %q does not know the request %q", p.cfg.Node, q.Type)})
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
+	defer cancel()
+	body, err := handler(ctx, q.From, q.Body)
+	p.answer(c, body, err)
+}
+
+func (p *Port) answer(c net.Conn, body any, err error) {
+	var a answer
+	if err != nil && !errors.As(err, &a.Refusal) {
+		a.Refusal = &Refusal{Code: "error", Message: err.Error()}
+	}
+	if body != nil && err == nil {
+		b, err := json.Marshal(body)
+		if err != nil {
+			p.cfg.Logger.Error("the control port can't encode an answer", "error", err)
+			return
+		}
+		a.Body = b
+	}
+	if err := writeFrame(c, a); err != nil {
+		p.cfg.Logger.Debug("the control port can't answer", "peer", c.RemoteAddr(), "error", err)
+	}
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/durable"
+	"github.com/parlor-sse/parlor/cluster/statefile"
 )
 
 // Proposal is a proposed cluster.
@@ -51,7 +51,7 @@ var ErrOtherNode = errors.New("the data belongs to another node")
 // OpenRecord reads the record from the file, or starts a new one.
 func OpenRecord(path, node string) (*Record, error) {
 	r := &Record{path: path, now: state{Node: node}}
-	err := durable.Load(path, &r.now)
+	err := statefile.Load(path, &r.now)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open record: %w", err)
 	}
@@ -133,7 +133,7 @@ func (r *Record) Pending(cluster string) bool {
 }
 
 func (r *Record) saveLocked(next state) error {
-	if err := durable.Save(r.path, next); err != nil {
+	if err := statefile.Save(r.path, next); err != nil {
 		return fmt.Errorf("save record: %w", err)
 	}
 	r.now = next

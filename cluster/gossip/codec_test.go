@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"encoding/hex"
 	"errors"
 	"math"
 	"slices"
@@ -97,4 +98,16 @@ func FuzzDecodeMeta(f *testing.F) {
 			t.Fatalf("got %+v, %v, not %+v", again, err, m)
 		}
 	})
+}
+
+// TestMetaKeepsItsEncoding checks the field numbers, which nodes of other releases rely on.
+func TestMetaKeepsItsEncoding(t *testing.T) {
+	m := gossip.Meta{
+		Cluster: "c", Life: 2, Raft: "r", Port: 4, Actors: 5, Roles: 6, Expect: 7, Replicas: 8, History: 9,
+		Leaving: true, Started: 11, HTTP: "h", Trouble: "t", Stored: true,
+	}
+	const want = "010a016310021a01722004280530063807400848095001580b6201687201747801"
+	if got := hex.EncodeToString(gossip.AppendMeta(nil, m)); got != want {
+		t.Errorf("the encoding is %s, want %s", got, want)
+	}
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,8 +21,7 @@ const (
 	MaxKeys  = 16  // keys in use
 )
 
-// Config configures a Gossip. Name, Bind, Meta.Started and Logger are required. Other fields that
-// are zero get the value of DefaultConfig.
+// Config configures a Gossip. Name, Bind, Meta.Started and Logger are required.
 type Config struct {
 	Name      string   // unique name of this node; printable, at most MaxName bytes
 	Bind      string   // host:port for UDP and TCP; port 0 for any free one
@@ -38,22 +38,10 @@ type Config struct {
 	// Gone and SetMeta of Gossip. Nil accepts all peers.
 	Admit func(Peer) error
 
-	RejoinEvery time.Duration // between two exchanges with seeds, with jitter; default 2 s
-
-	// A peer is suspected when it does not answer a probe, neither directly nor through other
-	// nodes. It is dead if it does not answer the suspicion within SuspicionMult probe intervals
-	// (times the decimal logarithm of the cluster's size, if that is above 1). Without confirmation
-	// by other nodes it takes up to SuspicionMax times as long. With the defaults it takes about
-	// 1.5 s to find a dead peer, and a peer may pause for 0.7 s.
-	ProbeInterval time.Duration // default 200 ms
-	ProbeTimeout  time.Duration // less than ProbeInterval; default 100 ms
-	SuspicionMult int           // 2 to 10; default 3
-	SuspicionMax  int           // 1 to 10; default 2
-
-	GossipInterval   time.Duration // between two packets; default 100 ms
+	// Tests change these. Zero stands for the default.
+	RejoinEvery      time.Duration // between two exchanges with seeds, with jitter; default 2 s
 	PushPullInterval time.Duration // between two full exchanges with another node; default 5 s
-	StreamTimeout    time.Duration // for an exchange over TCP; default 1.5 s
-	Reclaim          time.Duration // how long a name stays reserved for the address of a dead node; default 500 ms
+	SuspicionMult    int           // see memberlistConfig; 2 to 10; default 3
 
 	Logger     *slog.Logger          // required
 	Registerer prometheus.Registerer // nil for no metrics
@@ -62,27 +50,11 @@ type Config struct {
 	wrap func(memberlist.NodeAwareTransport) memberlist.NodeAwareTransport
 }
 
-// DefaultConfig returns the defaults.
-func DefaultConfig() Config { return Config{}.withDefaults() }
-
 func (c Config) withDefaults() Config {
-	fill(&c.RejoinEvery, 2*time.Second)
-	fill(&c.ProbeInterval, 200*time.Millisecond)
-	fill(&c.ProbeTimeout, 100*time.Millisecond)
-	fill(&c.SuspicionMult, 3)
-	fill(&c.SuspicionMax, 2)
-	fill(&c.GossipInterval, 100*time.Millisecond)
-	fill(&c.PushPullInterval, 5*time.Second)
-	fill(&c.StreamTimeout, 1500*time.Millisecond)
-	fill(&c.Reclaim, 500*time.Millisecond)
+	c.RejoinEvery = cmp.Or(c.RejoinEvery, 2*time.Second)
+	c.PushPullInterval = cmp.Or(c.PushPullInterval, 5*time.Second)
+	c.SuspicionMult = cmp.Or(c.SuspicionMult, 3)
 	return c
-}
-
-func fill[T comparable](value *T, otherwise T) {
-	var zero T
-	if *value == zero {
-		*value = otherwise
-	}
 }
 
 // Validate reports all mistakes in the configuration.
@@ -104,48 +76,18 @@ func (c Config) Validate() error {
 	check(len(c.Keys) <= MaxKeys, "Keys must be at most %d", MaxKeys)
 	check(!slices.ContainsFunc(c.Keys, func(k []byte) bool { return memberlist.ValidateKey(k) != nil }),
 		"each of Keys must have 16, 24 or 32 bytes")
-	errs = append(errs, c.validateAddresses(), c.validateTimes())
-	return errors.Join(errs...)
-}
-
-func (c Config) validateAddresses() error {
-	var errs []error
-	check := func(what, address string, valid bool) {
-		if !valid {
-			errs = append(errs, fmt.Errorf("gossip: %s %q must be host:port", what, address))
-		}
-	}
 	_, _, ok := splitAddress(c.Bind)
-	check("Bind", c.Bind, ok)
-	if c.Advertise != "" {
-		host, _, ok := splitAddress(c.Advertise)
-		check("Advertise", c.Advertise, ok && host != "")
-	}
-	if len(c.Join) > MaxSeeds {
-		errs = append(errs, fmt.Errorf("gossip: Join must be at most %d addresses", MaxSeeds))
-	}
+	check(ok, "Bind %q must be host:port", c.Bind)
+	host, _, ok := splitAddress(c.Advertise)
+	check(c.Advertise == "" || ok && host != "", "Advertise %q must be host:port", c.Advertise)
+	check(len(c.Join) <= MaxSeeds, "Join must be at most %d addresses", MaxSeeds)
 	for _, seed := range c.Join {
 		host, port, ok := splitAddress(seed)
-		check("Join", seed, ok && host != "" && port != 0)
-	}
-	return errors.Join(errs...)
-}
-
-func (c Config) validateTimes() error {
-	var errs []error
-	check := func(ok bool, message string) {
-		if !ok {
-			errs = append(errs, fmt.Errorf("gossip: %s", message))
-		}
+		check(ok && host != "" && port != 0, "Join %q must be host:port", seed)
 	}
 	check(c.RejoinEvery > 0, "RejoinEvery must be positive")
-	check(c.ProbeTimeout > 0 && c.ProbeTimeout < c.ProbeInterval, "ProbeTimeout must be positive and less than ProbeInterval")
-	check(c.SuspicionMult >= 2 && c.SuspicionMult <= 10, "SuspicionMult must be 2 to 10")
-	check(c.SuspicionMax >= 1 && c.SuspicionMax <= 10, "SuspicionMax must be 1 to 10")
-	check(c.GossipInterval > 0, "GossipInterval must be positive")
 	check(c.PushPullInterval > 0, "PushPullInterval must be positive")
-	check(c.StreamTimeout > 0, "StreamTimeout must be positive")
-	check(c.Reclaim > 0, "Reclaim must be positive")
+	check(c.SuspicionMult >= 2 && c.SuspicionMult <= 10, "SuspicionMult must be 2 to 10")
 	return errors.Join(errs...)
 }
 

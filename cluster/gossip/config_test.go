@@ -4,7 +4,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
@@ -16,10 +15,6 @@ func TestValidate(t *testing.T) {
 		says   string // nothing for a configuration that is right
 	}{
 		{"right", func(*gossip.Config) {}, ""},
-		{"defaults spelled out", func(c *gossip.Config) {
-			d := gossip.DefaultConfig()
-			c.ProbeInterval, c.ProbeTimeout, c.Reclaim = d.ProbeInterval, d.ProbeTimeout, d.Reclaim
-		}, ""},
 		{"no name", func(c *gossip.Config) { c.Name = "" }, "Name"},
 		{"a long name", func(c *gossip.Config) { c.Name = strings.Repeat("n", gossip.MaxName+1) }, "Name"},
 		{"a name with a line feed", func(c *gossip.Config) { c.Name = "a\nb" }, "Name"},
@@ -35,9 +30,8 @@ func TestValidate(t *testing.T) {
 		{"advertise nothing", func(c *gossip.Config) { c.Advertise = ":7946" }, "Advertise"},
 		{"a seed without port", func(c *gossip.Config) { c.Join = []string{"10.0.0.1"} }, "Join"},
 		{"too many seeds", func(c *gossip.Config) { c.Join = make([]string, gossip.MaxSeeds+1) }, "Join must be at most"},
-		{"a timeout as long as the interval", func(c *gossip.Config) { c.ProbeTimeout = 200 * time.Millisecond }, "ProbeTimeout"},
 		{"no suspicion", func(c *gossip.Config) { c.SuspicionMult = 1 }, "SuspicionMult"},
-		{"a negative reclaim", func(c *gossip.Config) { c.Reclaim = -1 }, "Reclaim"},
+		{"a negative interval", func(c *gossip.Config) { c.RejoinEvery = -1 }, "RejoinEvery"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

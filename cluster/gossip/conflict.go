@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// rivalTimeout is when this node believes reports about a rival that does not answer. After a
+	// duplicateTimeout is when this node believes reports about a duplicate that does not answer. After a
 	// restart at another address, the others report the previous process until they notice its end.
-	rivalTimeout = 10 * time.Second
+	duplicateTimeout = 10 * time.Second
 
-	rivalPings  = 3
-	rivalRecent = time.Second     // after a report, contact the seeds more often
-	rivalPause  = 5 * time.Second // after a pause without reports, rivalTimeout starts again
+	duplicatePings  = 3
+	duplicateRecent = time.Second     // after a report, contact the seeds more often
+	duplicatePause  = 5 * time.Second // after a pause without reports, duplicateTimeout starts again
 )
 
 // ConflictError reports that another node uses this node's name.
@@ -33,11 +33,11 @@ func (e *ConflictError) Error() string {
 		e.Name, e.Address)
 }
 
-// rival is another node that uses this node's name and started earlier. It is safe for concurrent
+// duplicate is another node that uses this node's name and started earlier. It is safe for concurrent
 // use.
-type rival struct {
+type duplicate struct {
 	// Static after construction.
-	seen     chan struct{} // has a token after a report about the rival
+	seen     chan struct{} // has a token after a report about the duplicate
 	conflict chan error    // gets at most one error
 
 	mu      sync.Mutex
@@ -47,41 +47,38 @@ type rival struct {
 	won     bool      // guarded by mu; this node must stop
 }
 
-func newRival() *rival {
-	return &rival{seen: make(chan struct{}, 1), conflict: make(chan error, 1)}
+func newDuplicate() *duplicate {
+	return &duplicate{seen: make(chan struct{}, 1), conflict: make(chan error, 1)}
 }
 
-// report records that other nodes have seen the rival at this address.
-func (r *rival) report(address string, now time.Time) {
+// report records that other nodes have seen the duplicate at this address.
+func (r *duplicate) report(address string, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if now.Sub(r.last) > rivalPause {
+	if now.Sub(r.last) > duplicatePause {
 		r.since = now
 	}
 	r.address, r.last = address, now
-	select {
-	case r.seen <- struct{}{}:
-	default:
-	}
+	signal(r.seen)
 }
 
-// latest returns the rival's address, and whether it was reported for so long that it must be
+// latest returns the duplicate's address, and whether it was reported for so long that it must be
 // alive.
-func (r *rival) latest() (address string, alive bool) {
+func (r *duplicate) latest() (address string, alive bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.address, r.last.Sub(r.since) >= rivalTimeout
+	return r.address, r.last.Sub(r.since) >= duplicateTimeout
 }
 
 // recent reports whether there was a report just now.
-func (r *rival) recent(now time.Time) bool {
+func (r *duplicate) recent(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return now.Sub(r.last) < rivalRecent
+	return now.Sub(r.last) < duplicateRecent
 }
 
-// win gives the name to the rival.
-func (r *rival) win(err error) {
+// win gives the name to the duplicate.
+func (r *duplicate) win(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.won {
@@ -90,16 +87,16 @@ func (r *rival) win(err error) {
 	}
 }
 
-// hasWon reports whether the rival has the name.
-func (r *rival) hasWon() bool {
+// hasWon reports whether the duplicate has the name.
+func (r *duplicate) hasWon() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.won
 }
 
-// contest handles a report that another node uses this node's name. The later of the two must stop.
+// nameConflict handles a report that another node uses this node's name. The later of the two must stop.
 // It is called while memberlist holds its locks.
-func (g *Gossip) contest(other *memberlist.Node) {
+func (g *Gossip) nameConflict(other *memberlist.Node) {
 	g.metrics.conflicts.Inc()
 	address := other.Address()
 	m, _ := DecodeMeta(other.Meta) // without metadata, the other node counts as the earlier one
@@ -107,7 +104,7 @@ func (g *Gossip) contest(other *memberlist.Node) {
 		g.lines.write(slog.LevelWarn, "another node uses the name of this one, and is refused because it started later", address, "name", g.cfg.Name)
 		return
 	}
-	g.rival.report(address, time.Now())
+	g.duplicate.report(address, time.Now())
 }
 
 // startedFirst reports whether the first of two nodes started earlier. Both nodes come to the same
@@ -116,17 +113,17 @@ func startedFirst(started uint64, address string, otherStarted uint64, otherAddr
 	return cmp.Or(cmp.Compare(started, otherStarted), cmp.Compare(address, otherAddress)) < 0
 }
 
-// checkRival checks after each report whether the rival is alive.
-func (g *Gossip) checkRival() {
+// checkDuplicate checks after each report whether the duplicate is alive.
+func (g *Gossip) checkDuplicate() {
 	for {
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-g.rival.seen:
+		case <-g.duplicate.seen:
 		}
-		address, alive := g.rival.latest()
+		address, alive := g.duplicate.latest()
 		if alive || g.answers(address) {
-			g.rival.win(&ConflictError{Name: g.cfg.Name, Address: address})
+			g.duplicate.win(&ConflictError{Name: g.cfg.Name, Address: address})
 			return
 		}
 		g.lines.write(slog.LevelInfo, "another node with the name of this one does not answer: waiting until it counts as dead", address)
@@ -139,7 +136,7 @@ func (g *Gossip) answers(address string) bool {
 	if err != nil {
 		return false
 	}
-	for range rivalPings {
+	for range duplicatePings {
 		if g.ctx.Err() != nil {
 			return false
 		}

@@ -31,7 +31,7 @@ type Gossip struct {
 	transport *transport
 	keys      *keyring
 	peers     *peerList
-	rival     *rival
+	duplicate *duplicate
 	metrics   *metrics
 	lines     *lineLogger
 	newMeta   chan struct{}   // has a token while new metadata must be sent
@@ -58,12 +58,12 @@ func Open(cfg Config) (*Gossip, error) {
 		return nil, fmt.Errorf("open gossip: %w", err)
 	}
 	g := &Gossip{
-		cfg:     cfg.withDefaults(),
-		keys:    newKeyring(cfg.Keys),
-		peers:   newPeerList(),
-		rival:   newRival(),
-		newMeta: make(chan struct{}, 1),
-		self:    cfg.Meta,
+		cfg:       cfg.withDefaults(),
+		keys:      newKeyring(cfg.Keys),
+		peers:     newPeerList(),
+		duplicate: newDuplicate(),
+		newMeta:   make(chan struct{}, 1),
+		self:      cfg.Meta,
 	}
 	m, err := newMetrics(cfg.Registerer, g.peers.count)
 	if err != nil {
@@ -79,7 +79,7 @@ func Open(cfg Config) (*Gossip, error) {
 	}
 	g.loops.Go(g.rejoin)
 	g.loops.Go(g.sendMeta)
-	g.loops.Go(g.checkRival)
+	g.loops.Go(g.checkDuplicate)
 	return g, nil
 }
 
@@ -100,7 +100,7 @@ func (g *Gossip) Address() string { return g.address }
 
 // Conflict returns a channel that gets at most one error, a *ConflictError. Then this process must
 // stop, because another node has its name.
-func (g *Gossip) Conflict() <-chan error { return g.rival.conflict }
+func (g *Gossip) Conflict() <-chan error { return g.duplicate.conflict }
 
 // SetMeta changes what this node says about itself. Peers of this node returns it at once, other
 // nodes get it soon. SetMeta returns ErrMeta if m is not valid, and ErrClosed after Close.
@@ -112,10 +112,7 @@ func (g *Gossip) SetMeta(m Meta) error {
 		return ErrClosed
 	}
 	g.setMeta(m)
-	select {
-	case g.newMeta <- struct{}{}:
-	default:
-	}
+	signal(g.newMeta)
 	return nil
 }
 
@@ -164,7 +161,7 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 	}
 	g.left = true
 	g.cancel()
-	if g.rival.hasWon() {
+	if g.duplicate.hasWon() {
 		return nil
 	}
 	g.mu.Lock()
@@ -288,15 +285,20 @@ func (g *Gossip) memberlistConfig() *memberlist.Config {
 	mc.Keyring = g.keys.ring
 	mc.Logger = g.lines.logger()
 
-	mc.ProbeInterval = g.cfg.ProbeInterval
-	mc.ProbeTimeout = g.cfg.ProbeTimeout
+	// A peer is suspected when it does not answer a probe, neither directly nor through other
+	// nodes. It is dead if it does not answer the suspicion within SuspicionMult probe intervals
+	// (times the decimal logarithm of the cluster's size, if that is above 1). Without confirmation
+	// by other nodes it takes up to twice as long. So it takes about 1.5 s to find a dead peer, and
+	// a peer may pause for 0.7 s.
+	mc.ProbeInterval = 200 * time.Millisecond
+	mc.ProbeTimeout = 100 * time.Millisecond
 	mc.SuspicionMult = g.cfg.SuspicionMult
-	mc.SuspicionMaxTimeoutMult = g.cfg.SuspicionMax
+	mc.SuspicionMaxTimeoutMult = 2
 	mc.AwarenessMaxMultiplier = maxAwareness
-	mc.GossipInterval = g.cfg.GossipInterval
+	mc.GossipInterval = 100 * time.Millisecond
 	mc.PushPullInterval = g.cfg.PushPullInterval
-	mc.TCPTimeout = g.cfg.StreamTimeout
-	mc.DeadNodeReclaimTime = g.cfg.Reclaim
+	mc.TCPTimeout = 1500 * time.Millisecond
+	mc.DeadNodeReclaimTime = 500 * time.Millisecond // so long a name stays reserved for the address of a dead node
 	// Messages are small, so they need no compression. Memberlist still accepts compressed ones.
 	mc.EnableCompression = false
 
@@ -318,8 +320,8 @@ var (
 	// ErrVersion reports metadata in a newer, incompatible format.
 	ErrVersion = errors.New("metadata of an unknown version")
 
-	// ErrKey reports a key that does not have 16, 24 or 32 bytes, is not in use, or can't be
-	// removed. It also reports that a running node can't change between plain and encrypted gossip.
+	// ErrKey reports a key that does not have 16, 24 or 32 bytes. It also reports that a running
+	// node can't change between plain and encrypted gossip.
 	ErrKey = errors.New("invalid gossip key")
 
 	// ErrKeyFile reports a key file that other users can access, or that does not contain valid keys.

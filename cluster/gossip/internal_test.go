@@ -75,25 +75,25 @@ func TestExactlyOneStartedFirst(t *testing.T) {
 	}
 }
 
-// TestRivalTimeout checks that a rival counts as alive if the others report it for a long time.
-func TestRivalTimeout(t *testing.T) {
-	r := newRival()
+// TestDuplicateTimeout checks that a duplicate counts as alive if the others report it for a long time.
+func TestDuplicateTimeout(t *testing.T) {
+	r := newDuplicate()
 	now := time.Now()
-	for end := now.Add(rivalTimeout); now.Before(end); now = now.Add(rivalPause / 2) {
-		r.report("rival:1", now)
-		if address, alive := r.latest(); alive || address != "rival:1" {
+	for end := now.Add(duplicateTimeout); now.Before(end); now = now.Add(duplicatePause / 2) {
+		r.report("duplicate:1", now)
+		if address, alive := r.latest(); alive || address != "duplicate:1" {
 			t.Fatalf("%q counts as alive too early", address)
 		}
 	}
-	r.report("rival:1", now)
+	r.report("duplicate:1", now)
 	if _, alive := r.latest(); !alive {
-		t.Error("the rival does not count as alive after the timeout")
+		t.Error("the duplicate does not count as alive after the timeout")
 	}
-	now = now.Add(2 * rivalPause)
-	if r.report("rival:2", now); !r.recent(now) || r.recent(now.Add(rivalRecent)) {
-		t.Error("a report must be recent for exactly rivalRecent")
+	now = now.Add(2 * duplicatePause)
+	if r.report("duplicate:2", now); !r.recent(now) || r.recent(now.Add(duplicateRecent)) {
+		t.Error("a report must be recent for exactly duplicateRecent")
 	}
-	if address, alive := r.latest(); alive || address != "rival:2" {
+	if address, alive := r.latest(); alive || address != "duplicate:2" {
 		t.Error("the timeout does not start again after a pause")
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 const (
 	parallelJoins = 8 // because an unreachable address takes until the timeout
-	fastFactor    = 8 // how much more often a node contacts seeds while it is alone or has a rival
+	fastFactor    = 8 // how much more often a node contacts seeds while it is alone or has a duplicate
 
 	// manyPeers is the number of peers from which a node contacts living seeds less often, because
 	// an exchange grows with the cluster.
@@ -48,7 +48,7 @@ func (g *Gossip) rejoin() {
 // joinInterval returns the time until the next round, with jitter.
 func (g *Gossip) joinInterval() time.Duration {
 	d := g.cfg.RejoinEvery
-	if g.peers.count() <= 1 || g.rival.recent(time.Now()) {
+	if g.peers.count() <= 1 || g.duplicate.recent(time.Now()) {
 		d /= fastFactor
 	}
 	return d*3/4 + rand.N(d/2+1)
@@ -63,7 +63,7 @@ func (g *Gossip) joinRound(round int) {
 	group.SetLimit(parallelJoins)
 	for _, address := range targets {
 		group.Go(func() error {
-			if g.ctx.Err() == nil && !g.rival.hasWon() {
+			if g.ctx.Err() == nil && !g.duplicate.hasWon() {
 				g.join(address, slices.Contains(seeds, address))
 			}
 			return nil
@@ -90,7 +90,7 @@ func (g *Gossip) join(address string, seed bool) {
 		switch {
 		case result == joinUnreachable && (g.peers.count() > 1 || len(g.peers.departed()) > 0):
 			return // it was replaced, or the log already says that it died
-		case explanation == hungUp && slices.ContainsFunc(g.peers.living(), func(p Peer) bool { return p.Address() == address }):
+		case explanation == closedAtOnce && slices.ContainsFunc(g.peers.living(), func(p Peer) bool { return p.Address() == address }):
 			return // it is a node that has just died
 		case result == joinUnreachable:
 			level = slog.LevelInfo

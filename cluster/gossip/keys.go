@@ -33,63 +33,22 @@ func newKeyring(keys [][]byte) *keyring {
 	return k
 }
 
-// AddKey adds a key that only decrypts, which is the first step of a rotation. It returns ErrKey if
-// the key is not valid, or if gossip is not encrypted.
-func (g *Gossip) AddKey(key []byte) error {
-	return g.changeKeys("add", func(keys [][]byte) ([][]byte, error) { return append(keys, key), nil })
-}
-
-// UseKey encrypts with a key that was added before, which is the second step of a rotation. All
-// nodes must have added the key.
-func (g *Gossip) UseKey(key []byte) error {
-	return g.changeKeys("use", func(keys [][]byte) ([][]byte, error) {
-		if !contains(keys, key) {
-			return nil, fmt.Errorf("the key is not in use: %w", ErrKey)
-		}
-		return slices.Concat([][]byte{key}, keys), nil
-	})
-}
-
-// RemoveKey removes a key, which is the last step of a rotation. All nodes must encrypt with
-// another one. It returns no error if the key is not in use.
-func (g *Gossip) RemoveKey(key []byte) error {
-	return g.changeKeys("remove", func(keys [][]byte) ([][]byte, error) {
-		if bytes.Equal(keys[0], key) {
-			return nil, fmt.Errorf("the key is in use for encryption: %w", ErrKey)
-		}
-		return slices.DeleteFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) }), nil
-	})
-}
-
 // SetKeys replaces all keys. The first one encrypts, and all decrypt. This node can't reach peers
 // that have none of these keys. After ErrKey, nothing has changed.
 func (g *Gossip) SetKeys(keys [][]byte) error {
-	return g.changeKeys("set", func([][]byte) ([][]byte, error) { return keys, nil })
-}
-
-// changeKeys calls change with a copy of the keys, and uses its result.
-func (g *Gossip) changeKeys(verb string, change func([][]byte) ([][]byte, error)) error {
 	if g.closed.Load() {
 		return ErrClosed
 	}
-	g.keys.mu.Lock()
-	defer g.keys.mu.Unlock()
-	keys := slices.Clone(g.keys.ring.GetKeys())
-	if len(keys) == 0 {
-		return fmt.Errorf("%s gossip key: gossip is not encrypted: %w", verb, ErrKey)
-	}
-	next, err := change(keys)
-	if err == nil {
-		err = g.keys.replace(next)
-	}
-	if err != nil {
-		return fmt.Errorf("%s gossip key: %w", verb, err)
-	}
-	return nil
+	return g.keys.replace(keys)
 }
 
-// replace replaces the keys. The caller must hold mu.
+// replace replaces the keys.
 func (k *keyring) replace(next [][]byte) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.ring.GetKeys()) == 0 {
+		return fmt.Errorf("gossip is not encrypted: %w", ErrKey)
+	}
 	if len(next) == 0 {
 		return fmt.Errorf("no keys: %w", ErrKey)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log"
 	"log/slog"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -141,7 +142,7 @@ func (l *limiter) allow(kind, peer string) (ok bool, skipped int) {
 	now := l.now()
 	key := kind + " " + peer
 	if _, known := l.kinds[key]; !known && len(l.kinds) >= maxQuieted {
-		l.forget(now)
+		maps.DeleteFunc(l.kinds, func(_ string, q quiet) bool { return now.Sub(q.since) >= quietFor })
 		if len(l.kinds) >= maxQuieted {
 			key = kind // there are only a few kinds
 		}
@@ -154,15 +155,6 @@ func (l *limiter) allow(kind, peer string) (ok bool, skipped int) {
 	}
 	l.kinds[key] = quiet{since: now}
 	return true, q.skipped
-}
-
-// forget removes old entries. The caller must hold mu.
-func (l *limiter) forget(now time.Time) {
-	for key, q := range l.kinds {
-		if now.Sub(q.since) >= quietFor {
-			delete(l.kinds, key)
-		}
-	}
 }
 
 // lineClass says what to do with a line of memberlist's log.
@@ -241,8 +233,8 @@ func joinText(err error, address string) string {
 	return shorten(strings.TrimSpace(text), maxLine)
 }
 
-// hungUp explains a failed exchange whose error says nothing.
-const hungUp = "it closed the connection at once: it may have another label, or may not be a node"
+// closedAtOnce explains a failed exchange whose error says nothing.
+const closedAtOnce = "it closed the connection at once: it may have another label, or may not be a node"
 
 // explainJoin explains why an exchange with a seed failed. It has only the text of memberlist's
 // error, which wraps nothing. The explanation is empty if this node has refused the exchange,
@@ -257,7 +249,7 @@ func explainJoin(text string) (result, explanation string) {
 	case has("dial tcp"):
 		return joinUnreachable, "it is unreachable"
 	case has("EOF"), has("connection reset"), has("broken pipe"):
-		return joinRefused, hungUp
+		return joinRefused, closedAtOnce
 	case has("i/o timeout"):
 		return joinUnreachable, "it did not answer in time"
 	default:

@@ -2,7 +2,7 @@ package gossip
 
 import (
 	"fmt"
-	"math"
+	"reflect"
 	"unicode"
 	"unicode/utf8"
 
@@ -75,60 +75,32 @@ func printable(text string) bool {
 // decoders skip unknown ones.
 const metaVersion = 1
 
-// Field numbers of Meta. A number must never get a new meaning.
-const (
-	fieldCluster protowire.Number = iota + 1
-	fieldLife
-	fieldRaft
-	fieldPort
-	fieldActors
-	fieldRoles
-	fieldExpect
-	fieldReplicas
-	fieldHistory
-	fieldLeaving
-	fieldStarted
-	fieldHTTP
-	fieldLeft
-	fieldTrouble
-	fieldStored
-)
+// fields returns pointers to the fields of m, in the order of their protobuf numbers, from 1. A number
+// must never get a new meaning, so add new fields at the end.
+func (m *Meta) fields() []any {
+	return []any{
+		&m.Cluster, &m.Life, &m.Raft, &m.Port, &m.Actors,
+		&m.Roles, &m.Expect, &m.Replicas, &m.History, &m.Leaving,
+		&m.Started, &m.HTTP, &m.left, &m.Trouble, &m.Stored,
+	}
+}
 
 // AppendMeta appends the encoded form of m to dst: a version byte, and all fields that are not zero
 // in protobuf wire format.
 func AppendMeta(dst []byte, m Meta) []byte {
 	dst = append(dst, metaVersion)
-	dst = appendText(dst, fieldCluster, m.Cluster)
-	dst = appendNumber(dst, fieldLife, m.Life)
-	dst = appendText(dst, fieldRaft, m.Raft)
-	dst = appendNumber(dst, fieldPort, uint64(m.Port))
-	dst = appendNumber(dst, fieldActors, uint64(m.Actors))
-	dst = appendNumber(dst, fieldRoles, uint64(m.Roles))
-	dst = appendNumber(dst, fieldExpect, uint64(m.Expect))
-	dst = appendNumber(dst, fieldReplicas, uint64(m.Replicas))
-	dst = appendNumber(dst, fieldHistory, uint64(m.History))
-	dst = appendNumber(dst, fieldLeaving, protowire.EncodeBool(m.Leaving))
-	dst = appendNumber(dst, fieldStarted, m.Started)
-	dst = appendText(dst, fieldHTTP, m.HTTP)
-	dst = appendNumber(dst, fieldLeft, protowire.EncodeBool(m.left))
-	dst = appendText(dst, fieldTrouble, m.Trouble)
-	return appendNumber(dst, fieldStored, protowire.EncodeBool(m.Stored))
-}
-
-func appendText(dst []byte, field protowire.Number, text string) []byte {
-	if text == "" {
-		return dst
+	for i, pointer := range m.fields() {
+		switch field, v := protowire.Number(i+1), reflect.ValueOf(pointer).Elem(); {
+		case v.IsZero():
+		case v.Kind() == reflect.String:
+			dst = protowire.AppendString(protowire.AppendTag(dst, field, protowire.BytesType), v.String())
+		case v.Kind() == reflect.Bool:
+			dst = protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.VarintType), 1)
+		default:
+			dst = protowire.AppendVarint(protowire.AppendTag(dst, field, protowire.VarintType), v.Uint())
+		}
 	}
-	dst = protowire.AppendTag(dst, field, protowire.BytesType)
-	return protowire.AppendString(dst, text)
-}
-
-func appendNumber(dst []byte, field protowire.Number, n uint64) []byte {
-	if n == 0 {
-		return dst
-	}
-	dst = protowire.AppendTag(dst, field, protowire.VarintType)
-	return protowire.AppendVarint(dst, n)
+	return dst
 }
 
 // DecodeMeta decodes the result of AppendMeta, also of later compatible versions. It returns
@@ -157,71 +129,27 @@ func DecodeMeta(b []byte) (Meta, error) {
 
 // decodeField decodes the value of a field at the start of b. It returns the value's length, or a
 // negative number if the value is invalid.
-func (m *Meta) decodeField(field protowire.Number, kind protowire.Type, b []byte) (n int) {
-	switch field {
-	case fieldCluster:
-		return decodeText(&m.Cluster, kind, b)
-	case fieldLife:
-		return decodeNumber(&m.Life, math.MaxUint64, kind, b)
-	case fieldRaft:
-		return decodeText(&m.Raft, kind, b)
-	case fieldPort:
-		return decodeNumber(&m.Port, math.MaxUint16, kind, b)
-	case fieldActors:
-		return decodeNumber(&m.Actors, math.MaxUint16, kind, b)
-	case fieldRoles:
-		return decodeNumber(&m.Roles, math.MaxUint8, kind, b)
-	case fieldExpect:
-		return decodeNumber(&m.Expect, math.MaxUint8, kind, b)
-	case fieldReplicas:
-		return decodeNumber(&m.Replicas, math.MaxUint8, kind, b)
-	case fieldHistory:
-		return decodeNumber(&m.History, math.MaxUint16, kind, b)
-	case fieldLeaving:
-		return decodeBool(&m.Leaving, kind, b)
-	case fieldStarted:
-		return decodeNumber(&m.Started, math.MaxUint64, kind, b)
-	case fieldHTTP:
-		return decodeText(&m.HTTP, kind, b)
-	case fieldLeft:
-		return decodeBool(&m.left, kind, b)
-	case fieldTrouble:
-		return decodeText(&m.Trouble, kind, b)
-	case fieldStored:
-		return decodeBool(&m.Stored, kind, b)
-	default:
+func (m *Meta) decodeField(field protowire.Number, kind protowire.Type, b []byte) int {
+	fields := m.fields()
+	if int(field) > len(fields) {
 		return protowire.ConsumeFieldValue(field, kind, b)
 	}
-}
-
-func decodeText(to *string, kind protowire.Type, b []byte) (n int) {
-	if kind != protowire.BytesType {
-		return -1
+	to := reflect.ValueOf(fields[field-1]).Elem()
+	switch kind {
+	case protowire.BytesType:
+		if text, n := protowire.ConsumeString(b); to.Kind() == reflect.String && printable(text) {
+			to.SetString(text)
+			return n
+		}
+	case protowire.VarintType:
+		switch v, n := protowire.ConsumeVarint(b); {
+		case to.Kind() == reflect.Bool && v <= 1:
+			to.SetBool(v == 1)
+			return n
+		case to.CanUint() && !to.OverflowUint(v):
+			to.SetUint(v)
+			return n
+		}
 	}
-	text, n := protowire.ConsumeString(b)
-	if n < 0 || !printable(text) {
-		return -1
-	}
-	*to = text
-	return n
-}
-
-func decodeNumber[T ~uint8 | ~uint16 | ~uint64](to *T, limit uint64, kind protowire.Type, b []byte) (n int) {
-	if kind != protowire.VarintType {
-		return -1
-	}
-	v, n := protowire.ConsumeVarint(b)
-	if n < 0 || v > limit {
-		return -1
-	}
-	*to = T(v)
-	return n
-}
-
-func decodeBool(to *bool, kind protowire.Type, b []byte) (n int) {
-	var v uint8
-	if n = decodeNumber(&v, 1, kind, b); n >= 0 {
-		*to = v == 1
-	}
-	return n
+	return -1
 }

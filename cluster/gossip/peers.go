@@ -69,7 +69,7 @@ func (l *peerList) put(p Peer) (joined, restarted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known, wasAlive := l.alive[p.Name]
-	if i := l.goneIndex(p.Name); i >= 0 {
+	if i := slices.IndexFunc(l.gone, func(d Departed) bool { return d.Name == p.Name }); i >= 0 {
 		known = l.gone[i].Peer
 		l.gone = slices.Delete(l.gone, i, i+1)
 	}
@@ -77,7 +77,7 @@ func (l *peerList) put(p Peer) (joined, restarted bool) {
 		p.Since = known.Since
 	}
 	l.alive[p.Name] = p
-	l.signal()
+	signal(l.changed)
 	return !wasAlive, !known.Since.IsZero() && known.Meta.Started != p.Meta.Started
 }
 
@@ -95,7 +95,7 @@ func (l *peerList) remove(name string, at time.Time) (Departed, bool) {
 		l.gone = slices.Delete(l.gone, 0, 1)
 	}
 	l.gone = append(l.gone, d)
-	l.signal()
+	signal(l.changed)
 	return d, true
 }
 
@@ -106,7 +106,7 @@ func (l *peerList) setMeta(name string, m Meta) {
 	if p, ok := l.alive[name]; ok && p.Meta != m {
 		p.Meta = m
 		l.alive[name] = p
-		l.signal()
+		signal(l.changed)
 	}
 }
 
@@ -143,15 +143,10 @@ func (l *peerList) departed() []Departed {
 	return list
 }
 
-// goneIndex returns the index in gone, or -1. The caller must hold mu.
-func (l *peerList) goneIndex(name string) int {
-	return slices.IndexFunc(l.gone, func(d Departed) bool { return d.Name == name })
-}
-
-// signal puts a token into changed, if there is none.
-func (l *peerList) signal() {
+// signal puts a token into a channel, unless it has one.
+func signal(ch chan<- struct{}) {
 	select {
-	case l.changed <- struct{}{}:
+	case ch <- struct{}{}:
 	default:
 	}
 }
@@ -159,14 +154,6 @@ func (l *peerList) signal() {
 // delegate has the methods that memberlist calls. They must not block or call memberlist, because
 // it usually holds its locks. There may be calls shortly after Close.
 type delegate struct{ g *Gossip }
-
-var (
-	_ memberlist.Delegate         = delegate{}
-	_ memberlist.EventDelegate    = delegate{}
-	_ memberlist.AliveDelegate    = delegate{}
-	_ memberlist.MergeDelegate    = delegate{}
-	_ memberlist.ConflictDelegate = delegate{}
-)
 
 // NodeMeta returns what this node says about itself.
 func (d delegate) NodeMeta(int) []byte { return AppendMeta(nil, d.g.meta()) }
@@ -231,7 +218,7 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	}
 	reason, err := d.g.admit(n)
 	if err != nil {
-		d.g.lines.refuse(reason, "refused a peer", described(n), err)
+		d.g.lines.refuse(reason, "refused a peer", describe(n), err)
 	}
 	return err
 }
@@ -247,14 +234,11 @@ func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 		case n.Name == d.g.cfg.Name:
 			// Memberlist does not check for conflicts if the exchange ends here.
 			if n.Address() != d.g.address {
-				d.g.contest(n)
+				d.g.nameConflict(n)
 			}
+		case d.NotifyAlive(n) == nil:
+			return nil
 		default:
-			reason, err := d.g.admit(n)
-			if err == nil {
-				return nil
-			}
-			d.g.lines.refuse(reason, "refused a peer", described(n), err)
 			refused = true
 		}
 	}
@@ -267,7 +251,7 @@ func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
 // NotifyConflict reports two nodes with the same name.
 func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
 	if existing.Name == d.g.cfg.Name {
-		d.g.contest(other)
+		d.g.nameConflict(other)
 		return
 	}
 	d.g.metrics.conflicts.Inc()
@@ -294,8 +278,8 @@ func (g *Gossip) admit(n *memberlist.Node) (reason string, err error) {
 	return "", nil
 }
 
-// described returns name and address of n for a log.
-func described(n *memberlist.Node) string {
+// describe returns name and address of n for a log.
+func describe(n *memberlist.Node) string {
 	return shorten(n.Name, MaxName) + " at " + n.Address()
 }
 

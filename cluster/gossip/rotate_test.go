@@ -2,6 +2,7 @@ package gossip_test
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 
@@ -31,13 +32,13 @@ func TestKeysRotate(t *testing.T) {
 		}
 	}
 	for _, n := range all {
-		step(n, n.AddKey(after))
+		step(n, n.SetKeys([][]byte{before, after}))
 	}
 	for _, n := range all {
-		step(n, n.UseKey(after))
+		step(n, n.SetKeys([][]byte{after, before}))
 	}
 	for _, n := range all {
-		step(n, n.RemoveKey(before))
+		step(n, n.SetKeys([][]byte{after}))
 	}
 	for _, n := range all {
 		if n.count("deaths_total", "") > 0 || n.count("refused_total", "key") > 0 {
@@ -75,20 +76,13 @@ func TestKeysThatCannotBe(t *testing.T) {
 	a := open(t, cfg)
 	plain := open(t, config("p"))
 	for what, err := range map[string]error{
-		"add a short one":         a.AddKey([]byte("short")),
-		"use one that is not in":  a.UseKey(two),
-		"remove the one in use":   a.RemoveKey(one),
 		"set none":                a.SetKeys(nil),
 		"set a short one":         a.SetKeys([][]byte{two, []byte("short")}),
-		"add one to plain gossip": plain.AddKey(one),
 		"set one in plain gossip": plain.SetKeys([][]byte{one}),
 	} {
 		if !errors.Is(err, gossip.ErrKey) {
 			t.Errorf("%s: %v", what, err)
 		}
-	}
-	if err := a.RemoveKey(two); err != nil {
-		t.Errorf("remove one that is not in: %v", err)
 	}
 	// Nothing of that changed the keys.
 	cfg = config("b", a.Address())
@@ -105,10 +99,10 @@ func TestKeysChangeUnderTraffic(t *testing.T) {
 	for _, n := range []*node{a, b, c} {
 		group.Go(func() {
 			for i := range 100 {
-				if err := n.RemoveKey(keys[1+i%3]); err != nil {
+				if err := n.SetKeys(slices.Concat(keys[:1+i%3], keys[2+i%3:])); err != nil {
 					t.Error(err)
 				}
-				if err := n.AddKey(keys[1+i%3]); err != nil {
+				if err := n.SetKeys(keys); err != nil {
 					t.Error(err)
 				}
 				if err := n.SetMeta(gossip.Meta{Started: 1, Life: uint64(i)}); err != nil {

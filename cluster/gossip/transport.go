@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -31,10 +32,8 @@ type transport struct {
 	stopped chan struct{} // closed when the listeners have ended
 	ended   chan struct{} // closed when accept has ended
 
-	mu       sync.Mutex
-	open     map[*stream]struct{} // guarded by mu
-	incoming int                  // guarded by mu; number of incoming streams in open, at most maxStreams
-	closed   bool                 // guarded by mu
+	incoming atomic.Int32 // open incoming streams, at most maxStreams
+	closing  sync.Once
 }
 
 // openTransport listens on ip and port. Port 0 stands for any free one.
@@ -49,7 +48,6 @@ func openTransport(ip netip.Addr, port int, logger *log.Logger, busy func()) (*t
 		busy:         busy,
 		stopped:      make(chan struct{}),
 		ended:        make(chan struct{}),
-		open:         make(map[*stream]struct{}),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.accept()
@@ -91,14 +89,13 @@ func (t *transport) accept() {
 
 // deliver sends an incoming stream to memberlist, or closes it if there are too many.
 func (t *transport) deliver(conn net.Conn) {
-	s, ok := t.track(conn, true)
-	if !ok {
+	if t.incoming.Load() == maxStreams {
 		conn.Close()
-		if t.ctx.Err() == nil {
-			t.busy()
-		}
+		t.busy()
 		return
 	}
+	t.incoming.Add(1)
+	s := t.track(conn, func() { t.incoming.Add(-1) })
 	select {
 	case t.streams <- s:
 	case <-t.ctx.Done():
@@ -121,68 +118,36 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	if err != nil {
 		return nil, err
 	}
-	s, ok := t.track(conn, false)
-	if !ok {
-		conn.Close()
-		return nil, ErrClosed
-	}
-	return s, nil
+	return t.track(conn, func() {}), nil
 }
 
 // Shutdown closes the listeners and all streams. It may be called again.
-func (t *transport) Shutdown() error {
-	t.mu.Lock()
-	if t.closed {
-		t.mu.Unlock()
+func (t *transport) Shutdown() (err error) {
+	t.closing.Do(func() {
+		t.cancel()
+		err = t.NetTransport.Shutdown()
+		close(t.stopped)
 		<-t.ended
-		return nil
-	}
-	t.closed = true
-	t.cancel()
-	for s := range t.open {
-		s.Conn.Close()
-	}
-	t.mu.Unlock()
-
-	err := t.NetTransport.Shutdown()
-	close(t.stopped)
-	<-t.ended
+	})
 	return err
 }
 
-// track adds a connection to the open streams. It returns false if the transport is closed, or has
-// too many incoming streams.
-func (t *transport) track(conn net.Conn, incoming bool) (*stream, bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.closed || incoming && t.incoming == maxStreams {
-		return nil, false
-	}
-	s := &stream{Conn: conn, transport: t, incoming: incoming}
-	t.open[s] = struct{}{}
-	if incoming {
-		t.incoming++
-	}
-	return s, true
+// track returns a connection that Shutdown closes. If it is closed before, it calls closed once.
+func (t *transport) track(conn net.Conn, closed func()) net.Conn {
+	return &stream{Conn: conn, untrack: context.AfterFunc(t.ctx, func() { conn.Close() }), closed: closed}
 }
 
-// stream is a connection that removes itself from its transport when it is closed.
+// stream is the result of track.
 type stream struct {
 	net.Conn
-	transport *transport
-	incoming  bool
+	untrack func() bool
+	closed  func()
 }
 
 // Close closes the connection. It may be called again.
 func (s *stream) Close() error {
-	t := s.transport
-	t.mu.Lock()
-	if _, ok := t.open[s]; ok {
-		delete(t.open, s)
-		if s.incoming {
-			t.incoming--
-		}
+	if s.untrack() {
+		s.closed()
 	}
-	t.mu.Unlock()
 	return s.Conn.Close()
 }

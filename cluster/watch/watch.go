@@ -5,6 +5,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -13,11 +14,11 @@ import (
 	"time"
 )
 
-// Defaults of a Prober.
-const (
-	DefaultWindow   = 100 * time.Millisecond
-	DefaultInterval = 15 * time.Millisecond
-)
+// DefaultWindow is the default of Prober.Window.
+const DefaultWindow = 100 * time.Millisecond
+
+// interval is the time between two dials.
+const interval = 15 * time.Millisecond
 
 // refusals is how many dials in a row must be refused. One is not enough, because the process may
 // be about to open its port.
@@ -26,8 +27,7 @@ const refusals = 2
 // Prober checks whether a process still listens. The zero value is ready to use, and is safe for
 // concurrent use.
 type Prober struct {
-	Window   time.Duration // maximum time for all dials; 0 for DefaultWindow
-	Interval time.Duration // between two dials; 0 for DefaultInterval
+	Window time.Duration // maximum time for all dials; 0 for DefaultWindow
 
 	// Dial opens a connection; nil for the DialContext of a net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -44,9 +44,9 @@ func (p Prober) Confirm(ctx context.Context, address string) (crashed bool) {
 	if _, err := netip.ParseAddrPort(address); err != nil {
 		return false // a name may have several addresses, and only some of them refuse
 	}
-	ctx, cancel := context.WithTimeout(ctx, positive(p.Window, DefaultWindow))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.Window, DefaultWindow))
 	defer cancel()
-	tick := time.NewTicker(positive(p.Interval, DefaultInterval))
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for refused := 0; ; {
 		conn, err := p.dial(ctx, address)
@@ -76,11 +76,4 @@ func (p Prober) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", address)
-}
-
-func positive(d, otherwise time.Duration) time.Duration {
-	if d > 0 {
-		return d
-	}
-	return otherwise
 }

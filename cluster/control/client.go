@@ -4,78 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math"
 	"net"
-	"slices"
 	"time"
 )
-
-// typeHold is the request of a connection that stays open, so that the client notices when this
-// process ends.
-const typeHold = "hold"
-
-// serve reads one request from c and answers it. The names are those in the client's certificate,
-// nil without TLS.
-func (p *Port) serve(c net.Conn, names []string) {
-	select {
-	case p.served <- struct{}{}:
-		defer func() { <-p.served }()
-	default:
-		p.cfg.Refused("too_many")
-		return
-	}
-	var q request
-	if err := readFrame(c, &q); err != nil {
-		p.cfg.Refused("malformed")
-		return
-	}
-	c.SetDeadline(time.Now().Add(answerTimeout))
-	if p.cfg.TLS != nil && !slices.Contains(names, q.From) {
-		p.cfg.Refused("name")
-		p.answer(c, nil, &Refusal{
-			Code:    "name",
-			Message: fmt.Sprintf("node %q has a certificate for %q", q.From, names),
-			Final:   true,
-		})
-		return
-	}
-	if q.Type == typeHold {
-		p.answer(c, nil, nil)
-		c.SetDeadline(time.Time{})
-		c.Read(make([]byte, 1)) // returns when the connection ends
-		return
-	}
-	handler, ok := p.cfg.Handlers[q.Type]
-	if !ok {
-		p.cfg.Refused("malformed")
-		p.answer(c, nil, &Refusal{Code: "unknown", Message: fmt.Sprintf("node %q does not know the request %q", p.cfg.Node, q.Type)})
-		return
-	}
-	ctx, cancel := context.WithTimeout(p.ctx, answerTimeout)
-	defer cancel()
-	body, err := handler(ctx, q.From, q.Body)
-	p.answer(c, body, err)
-}
-
-func (p *Port) answer(c net.Conn, body any, err error) {
-	var a answer
-	if err != nil && !errors.As(err, &a.Refusal) {
-		a.Refusal = &Refusal{Code: "error", Message: err.Error()}
-	}
-	if body != nil && err == nil {
-		b, err := json.Marshal(body)
-		if err != nil {
-			p.cfg.Logger.Error("the control port can't encode an answer", "error", err)
-			return
-		}
-		a.Body = b
-	}
-	if err := writeFrame(c, a); err != nil {
-		p.cfg.Logger.Debug("the control port can't answer", "peer", c.RemoteAddr(), "error", err)
-	}
-}
 
 // Call sends a request to the node at this host:port, and decodes the answer into out, unless out
 // is nil. The node's name is empty if it is not known yet. If the node refuses the request, the

@@ -1,6 +1,6 @@
-// Package durable stores small values in files. After a crash a file has the old value or the new
+// Package statefile stores small values in files. After a crash a file has the old value or the new
 // one, and it is never damaged without notice.
-package durable
+package statefile
 
 import (
 	"encoding/json"
@@ -18,8 +18,8 @@ var ErrDamaged = errors.New("file is damaged")
 // MaxSize is the maximum size of a file, in bytes.
 const MaxSize = 16 << 20
 
-// sealed is the content of a file.
-type sealed struct {
+// envelope is the content of a file.
+type envelope struct {
 	Sum   uint32          `json:"crc32c"`
 	Value json.RawMessage `json:"value"`
 }
@@ -35,7 +35,7 @@ func Save(path string, v any) error {
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", path, err)
 	}
-	content, err := json.Marshal(sealed{Sum: sum(value), Value: value})
+	content, err := json.Marshal(envelope{Sum: sum(value), Value: value})
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", path, err)
 	}
@@ -89,7 +89,7 @@ func Load(path string, v any) error {
 	if err != nil {
 		return fmt.Errorf("load %s: %w", path, err)
 	}
-	var s sealed
+	var s envelope
 	if len(content) > MaxSize || json.Unmarshal(content, &s) != nil || sum(s.Value) != s.Sum {
 		return fmt.Errorf("load %s: %w", path, ErrDamaged)
 	}

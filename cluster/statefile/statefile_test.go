@@ -1,4 +1,4 @@
-package durable_test
+package statefile_test
 
 import (
 	"errors"
@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cluster/durable"
+	"github.com/parlor-sse/parlor/cluster/statefile"
 )
 
 type value struct {
@@ -18,15 +18,15 @@ type value struct {
 func TestSaveAndLoad(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "value.json")
 	var got value
-	if err := durable.Load(path, &got); !errors.Is(err, fs.ErrNotExist) {
+	if err := statefile.Load(path, &got); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("load of nothing: %v", err)
 	}
 	for i := range 3 {
 		want := value{Name: "a <b> & c", Count: i}
-		if err := durable.Save(path, want); err != nil {
+		if err := statefile.Save(path, want); err != nil {
 			t.Fatal(err)
 		}
-		if err := durable.Load(path, &got); err != nil || got != want {
+		if err := statefile.Load(path, &got); err != nil || got != want {
 			t.Fatalf("loaded %+v, %v", got, err)
 		}
 	}
@@ -35,14 +35,14 @@ func TestSaveAndLoad(t *testing.T) {
 func TestHalfWrittenSuccessorIsIgnored(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "value.json")
 	want := value{Name: "old"}
-	if err := durable.Save(path, want); err != nil {
+	if err := statefile.Save(path, want); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path+".next", []byte(`{"crc32c":1,"va`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var got value
-	if err := durable.Load(path, &got); err != nil || got != want {
+	if err := statefile.Load(path, &got); err != nil || got != want {
 		t.Fatalf("loaded %+v, %v", got, err)
 	}
 }
@@ -51,7 +51,7 @@ func TestHalfWrittenSuccessorIsIgnored(t *testing.T) {
 func TestEveryFlippedBitIsNoticed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "value.json")
 	want := value{Name: "n1", Count: 7}
-	if err := durable.Save(path, want); err != nil {
+	if err := statefile.Save(path, want); err != nil {
 		t.Fatal(err)
 	}
 	whole, err := os.ReadFile(path)
@@ -65,14 +65,14 @@ func TestEveryFlippedBitIsNoticed(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got value
-		if err := durable.Load(path, &got); err == nil && got != want {
+		if err := statefile.Load(path, &got); err == nil && got != want {
 			t.Fatalf("bit %d flipped: loaded %+v", i, got)
 		}
 	}
 	if err := os.WriteFile(path, whole[:len(whole)/2], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := durable.Load(path, new(value)); !errors.Is(err, durable.ErrDamaged) {
+	if err := statefile.Load(path, new(value)); !errors.Is(err, statefile.ErrDamaged) {
 		t.Fatalf("half a file: %v", err)
 	}
 }
