@@ -24,6 +24,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,15 +111,10 @@ func (c *Client) Do(req *http.Request) (*http.Response, error) {
 		}
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
 	}
-	sender := c.HTTP
-	if sender == nil {
-		sender = defaultHTTP
-	}
-	resp, err := sender.Do(req)
+	resp, err := cmp.Or(c.HTTP, defaultHTTP).Do(req)
 	if err != nil {
-		var long *url.Error // with the method and the URL
-		if errors.As(err, &long) {
-			err = long.Err
+		if wrapped, ok := errors.AsType[*url.Error](err); ok { // with the method and the URL
+			err = wrapped.Err
 		}
 		return nil, err
 	}
@@ -136,12 +132,10 @@ func (c *Client) wait(ctx context.Context, reason error, pause time.Duration) er
 	} else if err := c.Retry(reason, pause); err != nil {
 		return err
 	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ctx.Err(), reason)
-	case <-timer.C:
+	case <-time.After(pause):
 		return nil
 	}
 }

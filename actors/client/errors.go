@@ -75,8 +75,7 @@ func readError(resp *http.Response) *Error {
 // Temporary reports whether the same request may soon succeed. A status of 500 or more may come from a
 // proxy while the server restarts. But some say that the server can't do this, or has no space left.
 func Temporary(err error) bool {
-	var refused *Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*Error](err); ok {
 		switch refused.Status {
 		case http.StatusRequestTimeout, http.StatusTooManyRequests:
 			return true
@@ -85,8 +84,8 @@ func Temporary(err error) bool {
 		}
 		return refused.Status >= http.StatusInternalServerError
 	}
-	for _, lasting := range []error{errURL, errNoRoom, errNotStream, errNotParlor, http.ErrSchemeMismatch, sse.ErrTooLong} {
-		if errors.Is(err, lasting) {
+	for _, permanent := range []error{errURL, errNoRoom, errNotStream, errNotParlor, http.ErrSchemeMismatch, sse.ErrTooLong} {
+		if errors.Is(err, permanent) {
 			return false
 		}
 	}

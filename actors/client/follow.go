@@ -31,8 +31,8 @@ const (
 	maxRetry = time.Hour
 	// maxBackoff is the longest time that failed attempts add to a pause.
 	maxBackoff = 30 * time.Second
-	// firstSilence is after how long without a byte a connection counts as broken. Servers send a
-	// heartbeat every 15 seconds, unless they are told otherwise.
+	// firstSilence is the time without a byte after which a connection counts as broken. Servers send a
+	// heartbeat every 15 seconds, by default.
 	firstSilence = time.Minute
 )
 
@@ -57,7 +57,7 @@ type Message struct {
 	ID    string          // empty for a message that the room does not keep
 	Event string          // broadcast, unless the publisher has named another
 	Data  json.RawMessage // a JSON object, unless code of your own sends something else
-	// LastEventID is what Subscription needs to go on behind this message. With several rooms, some
+	// LastEventID is what Subscription needs to continue after this message. With several rooms, some
 	// messages may then come again.
 	LastEventID string
 }
@@ -88,7 +88,7 @@ func (c *Client) Follow(ctx context.Context, rooms ...string) iter.Seq2[Message,
 
 // Subscribe returns the messages of the rooms, in the order of each room and each of them once. The
 // sequence ends when ctx does, without an error. When the stream breaks, the client connects again
-// after the time that the server has asked for, and goes on behind the last message. If that fails,
+// after the time that the server has asked for, and continues after the last message. If that fails,
 // it tries again after random pauses, which grow to half a minute.
 //
 // With a *GapError the sequence goes on; the message is then the server's event gap or reset. Any
@@ -112,13 +112,13 @@ type follower struct {
 	yield func(Message, error)
 	ended bool // the program wants no more; yield must not be called again
 
-	retry    time.Duration // what the server has named last; 0 for nothing
+	retry    time.Duration // the server's last retry time; 0 if there was none
 	failures int           // attempts since the last event
 	silence  time.Duration // after which a connection counts as broken
 	notice   string        // the last event, if the server sent it by itself
 	refusal  *Error        // what the last event says, if it is event refused
 	// newest is the newest message of each room on a tagged stream, whose last event id comes
-	// behind the messages, so that some may come again on the next connection.
+	// after the messages, so that some may come again on the next connection.
 	newest map[string]position
 }
 
@@ -142,7 +142,7 @@ func (f *follower) run(ctx context.Context) error {
 }
 
 // pause returns how long to wait after an error. The server's time differs from stream to stream,
-// so that not all clients come back at once. Where it is missing or not enough, chance does the same.
+// so that not all clients come back at once. Where it is missing or not enough, a random time is added.
 func (f *follower) pause(err error) time.Duration {
 	pause := f.retry
 	if pause == 0 {
@@ -152,8 +152,7 @@ func (f *follower) pause(err error) time.Duration {
 		pause += rand.N(min(maxBackoff, time.Second<<min(f.failures, 10)))
 	}
 	f.failures++
-	var refused *Error
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*Error](err); ok {
 		pause = max(pause, refused.RetryAfter)
 	}
 	return min(max(pause, minRetry), maxRetry)
@@ -197,7 +196,7 @@ func (f *follower) stream(ctx context.Context) error {
 	silence := fmt.Errorf("the server was silent for %v", f.silence)
 	timer := time.AfterFunc(f.silence, func() { cancel(silence) })
 	defer timer.Stop()
-	err = f.read(watched{resp.Body, timer, f.silence})
+	err = f.read(timeoutReader{resp.Body, timer, f.silence})
 	if context.Cause(ctx) == silence {
 		err = silence
 		f.silence *= 2 // the server may have longer pauses between its heartbeats
@@ -205,15 +204,15 @@ func (f *follower) stream(ctx context.Context) error {
 	return err
 }
 
-// watched is the body of a stream. Only the time of reading counts as silence, and not that of the
+// timeoutReader is the body of a stream. Only the time of reading counts as silence, and not that of the
 // program between two events.
-type watched struct {
+type timeoutReader struct {
 	io.Reader
 	timer *time.Timer
 	limit time.Duration
 }
 
-func (w watched) Read(p []byte) (int, error) {
+func (w timeoutReader) Read(p []byte) (int, error) {
 	w.timer.Reset(w.limit)
 	defer w.timer.Stop()
 	return w.Reader.Read(p)

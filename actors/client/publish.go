@@ -37,8 +37,8 @@ type Publication struct {
 	// Key is the Idempotency-Key: a message with the key of an earlier one is not published again.
 	// Empty stands for a random key.
 	Key string
-	// Data is what encoding/json makes a JSON object of. A []byte or json.RawMessage is one
-	// already.
+	// Data must become a JSON object with encoding/json. A []byte or json.RawMessage is sent as
+	// it is.
 	Data any
 }
 
@@ -78,16 +78,15 @@ func (c *Client) Send(ctx context.Context, p Publication) (Receipt, error) {
 		defer cancel()
 	}
 	unknown := false // an earlier attempt may have published the message
-	for most := minPublishPause; ; most = min(2*most, maxPublishPause) {
+	for longest := minPublishPause; ; longest = min(2*longest, maxPublishPause) {
 		receipt, sent, err := c.attempt(ctx, p, body)
 		if err == nil {
 			return receipt, nil
 		}
 		again, lost := classify(err, sent)
 		unknown = unknown || lost
-		pause := mathrand.N(most)
-		var refused *Error
-		if errors.As(err, &refused) {
+		pause := mathrand.N(longest)
+		if refused, ok := errors.AsType[*Error](err); ok {
 			pause = max(pause, refused.RetryAfter)
 		}
 		if deadline, _ := ctx.Deadline(); again && ctx.Err() == nil && time.Until(deadline) > pause {

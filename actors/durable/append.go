@@ -59,7 +59,7 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 			return errDiskFull
 		case s.Tail-s.Begin > maxBehind*b.PartBytes:
 			w.Header().Set("Retry-After", "1")
-			return refuse(w, errTooFast) // and then seal
+			return refuse(w, errTooFast) // and then offload
 		}
 	}
 	if seq := r.Header.Get(headerSeq); seq != "" {

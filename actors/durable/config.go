@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -57,9 +58,7 @@ func ParseConfig(body []byte, local bool) (c Config, err error) {
 	if c.Streams, err = parsePaths(c.Streams); err != nil {
 		return c, err
 	}
-	if c.Lease == 0 {
-		c.Lease = defaultLease
-	}
+	c.Lease = cmp.Or(c.Lease, defaultLease)
 	switch {
 	case c.Pattern == "" && len(c.Streams) == 0:
 		return c, invalid("pattern or streams is required.")

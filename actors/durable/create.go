@@ -55,7 +55,7 @@ func begin(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) er
 	if s.Born == 0 {
 		s.Born = now
 	}
-	if err := s.welcome(ctx, nil); err != nil {
+	if err := s.addFollowers(ctx, nil); err != nil {
 		return err
 	}
 	if len(body) > 0 {
@@ -70,7 +70,7 @@ func begin(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) er
 	if err := s.save(ctx); err != nil {
 		return err
 	}
-	if err := s.enlist(ctx); err != nil {
+	if err := s.register(ctx); err != nil {
 		return err
 	}
 	s.describe(w.Header())

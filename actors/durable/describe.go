@@ -15,13 +15,13 @@ import (
 
 // Headers between a subscription and Manager.
 const (
-	headerScope = "Parlor-Scope" // Scope.Version that the client may use
-	headerReady = "Parlor-Ready" // set if all streams know of the subscription
-	headerMade  = "Parlor-Made"  // record.Made
+	headerScope    = "Parlor-Scope" // Scope.Version that the client may use
+	headerReady    = "Parlor-Ready" // set if all streams know of the subscription
+	headerInstance = "Parlor-Made"  // record.Instance
 )
 
-// wanted is the request to create a subscription.
-type wanted struct {
+// createRequest is the request to create a subscription.
+type createRequest struct {
 	ID     string `json:"id"`
 	Root   string `json:"root"`
 	Key    string `json:"key"` // id of the key that signs webhooks now
@@ -29,11 +29,7 @@ type wanted struct {
 }
 
 // create stores a new subscription, or confirms one with the same configuration.
-func (b subscription) create(ctx *actors.Context, s *record, w http.ResponseWriter, r *http.Request) error {
-	var q wanted
-	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return err
-	}
+func (b subscription) create(ctx *actors.Context, s *record, w http.ResponseWriter, q createRequest) error {
 	hash, streams := q.Config.hash(), q.Config.Streams
 	switch {
 	case s != nil && s.Hash != hash:
@@ -48,28 +44,24 @@ func (b subscription) create(ctx *actors.Context, s *record, w http.ResponseWrit
 	default:
 		q.Config.Streams = nil // links have them
 		s = &record{
-			ID: q.ID, Made: rand.Text(), Created: time.Now().UTC().Format("2006-01-02T15:04:05.000Z"),
+			ID: q.ID, Instance: rand.Text(), Created: time.Now().UTC().Format("2006-01-02T15:04:05.000Z"),
 			Config: q.Config, Hash: hash, Root: q.Root, Secret: []byte(rand.Text() + rand.Text()),
 		}
 		if err := s.linkAll(ctx, streams); err != nil {
 			return err
 		}
 	}
-	w.Header().Set(headerMade, s.Made)
+	w.Header().Set(headerInstance, s.Instance)
 	if s.Ready {
 		w.Header().Set(headerReady, "true")
 	}
 	return s.answer(ctx, w, http.StatusOK, q.Key)
 }
 
-// linked notes where streams end that were told of the subscription.
-func (b subscription) linked(ctx *actors.Context, s *record, w http.ResponseWriter, r *http.Request) error {
-	var q linkedStreams
-	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return err
-	}
-	for _, n := range q.News {
-		if err := s.learn(ctx, n); err != nil && !errors.Is(err, errNotFollowed) { // it may have been removed meanwhile
+// linked records the ends of streams that know the subscription now.
+func (b subscription) linked(ctx *actors.Context, s *record, w http.ResponseWriter, q linkedStreams) error {
+	for _, n := range q.Notifications {
+		if err := s.updateLink(ctx, n); err != nil && !errors.Is(err, errNotFollowed) { // it may have been removed meanwhile
 			return err
 		}
 	}
@@ -89,8 +81,8 @@ func (b subscription) linked(ctx *actors.Context, s *record, w http.ResponseWrit
 
 // linkedStreams is what Manager has learned from streams.
 type linkedStreams struct {
-	News []news `json:"news"`
-	Key  string `json:"key,omitempty"` // as in wanted, if the subscription is complete now
+	Notifications []notification `json:"news"`
+	Key           string         `json:"key,omitempty"` // as in createRequest, if the subscription is complete now
 }
 
 // answer describes the subscription. Key is the id of the key that signs webhooks now.
@@ -112,7 +104,7 @@ func (s *record) answer(ctx *actors.Context, w http.ResponseWriter, status int, 
 	if s.Config.Description != "" {
 		about["description"] = s.Config.Description
 	}
-	if s.push() {
+	if s.hasWebhook() {
 		about["webhook"] = map[string]any{"url": s.Config.Webhook.URL, "signing": map[string]string{
 			"alg": "ed25519", "kid": key, "jwks_url": s.Root + KeysURL,
 		}}
@@ -130,7 +122,7 @@ type Scope struct {
 	Wake    string   `json:"wake"`    // the wake stream; may be empty
 }
 
-func (s *record) version() string { return fmt.Sprint(s.Made, ".", s.Change) }
+func (s *record) version() string { return fmt.Sprint(s.Instance, ".", s.Change) }
 
 func (s *record) answerScope(ctx *actors.Context, w http.ResponseWriter) error {
 	scope := Scope{Version: s.version(), Pattern: s.Config.Pattern, Wake: s.Config.WakeStream}
@@ -158,20 +150,16 @@ func subscriptionURL(id string) string { return SubscriptionsURL + url.PathEscap
 // at once.
 func (s *record) remove(ctx *actors.Context, w http.ResponseWriter) error {
 	w.WriteHeader(http.StatusNoContent)
-	waiting, err := ctx.Storage().List(actors.ListOptions{Prefix: unwatchPrefix})
-	if err != nil {
+	if err := deleteAllExcept(ctx, unwatchPrefix); err != nil {
 		return err
 	}
 	if s.Config.Pattern != "" {
-		waiting = append(waiting, actors.Item{Key: unwatchPrefix + s.Made, Value: []byte(s.ID)})
-	}
-	if err := ctx.Storage().DeleteAll(); err != nil || len(waiting) == 0 {
-		return err
-	}
-	for _, it := range waiting {
-		if err := ctx.Storage().Put(it.Key, it.Value); err != nil {
+		if err := ctx.Storage().Put(unwatchPrefix+s.Instance, []byte(s.ID)); err != nil {
 			return err
 		}
+	}
+	if waiting, err := hasKeys(ctx, unwatchPrefix); err != nil || !waiting {
+		return err
 	}
 	return ctx.Storage().Schedule(alarmUnwatch, time.Now(), 0)
 }
@@ -188,7 +176,7 @@ func unwatchAll(ctx *actors.Context) error {
 			return err
 		}
 	}
-	q := watcher{Subscription: string(waiting[0].Value), Made: strings.TrimPrefix(waiting[0].Key, unwatchPrefix)}
+	q := watcher{Subscription: string(waiting[0].Value), Instance: strings.TrimPrefix(waiting[0].Key, unwatchPrefix)}
 	body, err := json.Marshal(q)
 	if err != nil {
 		return err

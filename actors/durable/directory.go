@@ -1,7 +1,6 @@
 package durable
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -45,7 +44,7 @@ func directoryRoom(path string) string {
 func directory(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
 	switch r.URL.Path {
 	case listPath:
-		return list(ctx, w, r)
+		return withJSON(r, func(q listing) error { return list(ctx, w, q) })
 	case pathsPath:
 		q := r.URL.Query()
 		paths, err := pathsAfter(ctx, q.Get("after"), q.Get("prefix"), func(string) bool { return true })
@@ -54,13 +53,13 @@ func directory(ctx *actors.Context, w http.ResponseWriter, r *http.Request) erro
 		}
 		return answerJSON(w, http.StatusOK, paths)
 	case watchPath:
-		return watch(ctx, w, r)
+		return withJSON(r, func(q watcher) error { return watch(ctx, w, q) })
 	case releasePath:
 		_, err := ctx.Storage().Delete(pathPrefix + r.URL.Query().Get("fork"))
 		w.WriteHeader(http.StatusNoContent)
 		return err
 	case unwatchPath:
-		return unwatch(ctx, w, r)
+		return withJSON(r, func(q watcher) error { return unwatch(ctx, w, q) })
 	}
 	return errNoStream
 }
@@ -74,12 +73,8 @@ type listing struct {
 // entry returns what the directory stores.
 func (l listing) entry() string { return l.Path + "\x00" + l.Stream }
 
-// list notes a stream, and answers with the subscriptions whose patterns match.
-func list(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
-	var l listing
-	if err := json.NewDecoder(r.Body).Decode(&l); err != nil {
-		return err
-	}
+// list records a stream, and answers with the subscriptions whose patterns match.
+func list(ctx *actors.Context, w http.ResponseWriter, l listing) error {
 	err := ctx.Storage().Put(pathPrefix+l.entry(), nil)
 	if errors.Is(err, actors.ErrStorageFull) {
 		return actors.Refuse(http.StatusInsufficientStorage, "too_many_streams", "The cluster has as many streams as it can list. Delete some of them.")
@@ -103,7 +98,7 @@ func list(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
 // watcher is a subscription with a pattern.
 type watcher struct {
 	Subscription string `json:"subscription"`
-	Made         string `json:"made"` // identifies it among all subscriptions that have had this id
+	Instance     string `json:"made"` // identifies it among all subscriptions that have had this id
 	Pattern      string `json:"pattern,omitempty"`
 	After        string `json:"after,omitempty"` // the last path of the answer before
 }
@@ -112,12 +107,8 @@ type watcher struct {
 // paths has to be escaped, the answer is not larger than one may be.
 const pathsPage = 150
 
-// watch notes a pattern, and answers with the next paths that match.
-func watch(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
-	var q watcher
-	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return err
-	}
+// watch records a pattern, and answers with the next paths that match.
+func watch(ctx *actors.Context, w http.ResponseWriter, q watcher) error {
 	if q.After == "" {
 		patterns, err := ctx.Storage().List(actors.ListOptions{Prefix: patternPrefix})
 		if err != nil {
@@ -126,7 +117,7 @@ func watch(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
 		if _, known := ctx.Storage().Get(patternPrefix + q.Subscription); !known && len(patterns) >= maxPatterns {
 			return fail(w, http.StatusInsufficientStorage, "TOO_MANY_SUBSCRIPTIONS", "%d subscriptions have a pattern already, which is the limit. Delete some, or name the streams.", maxPatterns)
 		}
-		if err := ctx.Storage().Put(patternPrefix+q.Subscription, []byte(q.Made+" "+q.Pattern)); err != nil {
+		if err := ctx.Storage().Put(patternPrefix+q.Subscription, []byte(q.Instance+" "+q.Pattern)); err != nil {
 			return err
 		}
 	}
@@ -166,13 +157,9 @@ func pathsAfter(ctx *actors.Context, after, prefix string, match func(path strin
 }
 
 // unwatch forgets the pattern of a subscription that was deleted.
-func unwatch(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
-	var q watcher
-	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return err
-	}
+func unwatch(ctx *actors.Context, w http.ResponseWriter, q watcher) error {
 	w.WriteHeader(http.StatusNoContent)
-	if value, _ := ctx.Storage().Get(patternPrefix + q.Subscription); !strings.HasPrefix(string(value), q.Made+" ") {
+	if value, _ := ctx.Storage().Get(patternPrefix + q.Subscription); !strings.HasPrefix(string(value), q.Instance+" ") {
 		return nil // a later one has the same id
 	}
 	_, err := ctx.Storage().Delete(patternPrefix + q.Subscription)

@@ -20,10 +20,10 @@
 // A subscription wakes a worker when there is new data in its streams. It is a room of the kind that
 // Subscriptions returns:
 //
-//	append → the stream's alarm → news to the subscription → wake → webhook or wake stream
-//	                                                          ↑ lease over, and still something due
+//	append → the stream's alarm → notify the subscription → wake → webhook or wake stream
+//	                                                         ↑ lease over, and still something pending
 //
 // Each arrow is stored before it is followed, so that it survives the death of a node. Some rooms are the
 // directory of all streams, which lists them, and brings subscriptions with a pattern and new streams
-// together. Manager does what a client wants of all these rooms.
+// together. Manager turns a client's request into calls of these rooms.
 package durable

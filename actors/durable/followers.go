@@ -1,10 +1,8 @@
 package durable
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -15,14 +13,14 @@ import (
 const (
 	followPath     = "/follow"
 	followerPrefix = "follower/" // and the id of the subscription
-	alarmTell      = "tell"
-	alarmEnlist    = "enlist"
+	alarmNotify    = "tell"
+	alarmRegister  = "enlist"
 )
 
 const (
 	maxFollowers = 1000                   // subscriptions that follow one stream by its name
-	tellEvery    = 100 * time.Millisecond // between two messages about one stream
-	tellAgain    = 10 * time.Second       // after a message without an answer
+	notifyEvery  = 100 * time.Millisecond // between two messages about one stream
+	resendAfter  = 10 * time.Second       // after a message without an answer
 )
 
 // follower is what a stream knows about a subscription.
@@ -30,19 +28,19 @@ type follower struct {
 	Path   string `json:"path"`             // of the stream
 	Stream string `json:"stream,omitempty"` // id of the stream that the subscription knows; an earlier one may have had the path
 	Tail   string `json:"tail,omitempty"`   // the end that it knows
-	Asked  int64  `json:"asked,omitempty"`  // when it was told something that it has not answered, in Unix milliseconds
+	Asked  int64  `json:"asked,omitempty"`  // when it got a notification that it has not answered, in Unix milliseconds
 }
 
-// news is what a subscription is told about a stream.
-type news struct {
+// notification tells a subscription where a stream ends.
+type notification struct {
 	Path   string `json:"path"`
 	Stream string `json:"stream,omitempty"` // its id; empty if there is no stream at this path
 	From   string `json:"from,omitempty"`   // the subscription knows everything before this offset, or did not want it
 	Tail   string `json:"tail,omitempty"`   // the end
 }
 
-// newsFor returns what a follower does not know. If it knows all, ok is false.
-func (s *state) newsFor(f *follower) (n news, ok bool) {
+// notificationFor returns what a follower does not know. If it knows all, ok is false.
+func (s *state) notificationFor(f *follower) (n notification, ok bool) {
 	n.Path = f.Path
 	if s == nil || s.Deleted {
 		return n, f.Stream != ""
@@ -54,12 +52,14 @@ func (s *state) newsFor(f *follower) (n news, ok bool) {
 	return n, f.Stream != s.ID || f.Tail != n.Tail
 }
 
+// followRequest asks a stream to notify a subscription.
+type followRequest struct {
+	Subscription string `json:"subscription"`
+	Path         string `json:"path"`
+}
+
 // follow answers a new follower, which begins at the current end. There need not be a stream yet.
-func follow(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
-	var q struct{ Subscription, Path string }
-	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
-		return err
-	}
+func follow(ctx *actors.Context, s *state, w http.ResponseWriter, q followRequest) error {
 	f, key := follower{Path: q.Path}, followerPrefix+q.Subscription
 	known, err := ctx.Storage().GetJSON(key, &f)
 	if err != nil {
@@ -75,8 +75,8 @@ func follow(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Reques
 		}
 		if s != nil && !s.Deleted {
 			f.Stream, f.Tail = s.ID, s.tail()
-			if s.Told == 0 {
-				s.Told = 1
+			if s.Notified == 0 {
+				s.Notified = 1
 				if err := s.save(ctx); err != nil {
 					return err
 				}
@@ -86,12 +86,13 @@ func follow(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Reques
 			return err
 		}
 	}
-	n, _ := s.newsFor(&f)
+	n, _ := s.notificationFor(&f)
 	return answerJSON(w, http.StatusOK, n)
 }
 
-// welcome notes followers of a new stream, which want all of its data. Others may have come before it.
-func (s *state) welcome(ctx *actors.Context, followers []string) error {
+// addFollowers records followers of a new stream, which want all of its data. Other followers
+// may be older than the stream.
+func (s *state) addFollowers(ctx *actors.Context, followers []string) error {
 	for _, id := range followers {
 		if _, known := ctx.Storage().Get(followerPrefix + id); known {
 			continue
@@ -100,27 +101,27 @@ func (s *state) welcome(ctx *actors.Context, followers []string) error {
 			return err
 		}
 	}
-	known, err := ctx.Storage().List(actors.ListOptions{Prefix: followerPrefix, Limit: 1})
-	if err != nil || len(known) == 0 {
+	known, err := hasKeys(ctx, followerPrefix)
+	if err != nil || !known {
 		return err
 	}
-	s.Told = max(s.Told, 1)
-	return s.announce(ctx)
+	s.Notified = max(s.Notified, 1)
+	return s.scheduleNotify(ctx)
 }
 
-// enlist tells the directory about a new stream, and asks for its followers. If no answer comes, because
+// register tells the directory about a new stream, and asks for its followers. If no answer comes, because
 // the room has ended, an alarm does it again.
-func (s *state) enlist(ctx *actors.Context) error {
+func (s *state) register(ctx *actors.Context) error {
 	if s.Path == "" {
 		return nil
 	}
-	if err := ctx.Storage().Schedule(alarmEnlist, time.Now().Add(tellAgain), 0); err != nil {
+	if err := ctx.Storage().Schedule(alarmRegister, time.Now().Add(resendAfter), 0); err != nil {
 		return err
 	}
 	l := listing{s.Path, s.ID}
 	err := actors.Ask(ctx.Room(KindName, directoryRoom(l.Path)), listPath, l, func(ctx *actors.Context, followers []string, err error) {
 		if err == nil {
-			err = enlisted(ctx, l, followers)
+			err = registered(ctx, l, followers)
 		}
 		if err != nil {
 			ctx.Logger().Warn("a stream is not in the directory yet, and is added later", "err", err)
@@ -132,92 +133,86 @@ func (s *state) enlist(ctx *actors.Context) error {
 	return nil
 }
 
-// enlisted notes the followers that the directory has found.
-func enlisted(ctx *actors.Context, l listing, followers []string) error {
+// registered records the followers that the directory has found.
+func registered(ctx *actors.Context, l listing, followers []string) error {
 	s, err := load(ctx)
 	if err != nil || s == nil || s.Deleted || s.ID != l.Stream {
 		return err
 	}
-	if err := ctx.Storage().Unschedule(alarmEnlist); err != nil || len(followers) == 0 {
+	if err := ctx.Storage().Unschedule(alarmRegister); err != nil || len(followers) == 0 {
 		return err
 	}
-	if err := s.welcome(ctx, followers); err != nil {
+	if err := s.addFollowers(ctx, followers); err != nil {
 		return err
 	}
 	return s.save(ctx)
 }
 
-// announce has the next alarm tell the followers, if there are any.
-func (s *state) announce(ctx *actors.Context) error {
-	if s.Told == 0 {
+// scheduleNotify sets the alarm that notifies the followers, if there are any.
+func (s *state) scheduleNotify(ctx *actors.Context) error {
+	if s.Notified == 0 {
 		return nil
 	}
-	at := time.UnixMilli(s.Told).Add(tellEvery)
+	at := time.UnixMilli(s.Notified).Add(notifyEvery)
 	if now := time.Now(); at.Before(now) {
 		at = now
 	}
-	if set, ok := ctx.Storage().Scheduled()[alarmTell]; ok && !set.After(at) {
+	if set, ok := ctx.Storage().Scheduled()[alarmNotify]; ok && !set.After(at) {
 		return nil
 	}
-	return ctx.Storage().Schedule(alarmTell, at, 0)
+	return ctx.Storage().Schedule(alarmNotify, at, 0)
 }
 
-// tell tells all followers what they do not know. An alarm calls it, so the messages arrive. If the
+// notify tells all followers what they do not know. An alarm calls it, so the messages arrive. If the
 // answers do not, the next alarm sends them again, which changes nothing.
-func tell(ctx *actors.Context, s *state) error {
-	followers, err := ctx.Storage().List(actors.ListOptions{Prefix: followerPrefix})
+func notify(ctx *actors.Context, s *state) error {
+	followers, err := listJSON[follower](ctx, followerPrefix)
 	if err != nil {
 		return err
 	}
 	now, again := time.Now(), time.Duration(0)
 	for _, it := range followers {
-		var f follower
-		if err := json.Unmarshal(it.Value, &f); err != nil {
-			return err
-		}
-		n, ok := s.newsFor(&f)
+		id, f := it.name, it.value
+		n, ok := s.notificationFor(&f)
 		if !ok {
 			continue
 		}
 		if again == 0 {
-			again = tellAgain
+			again = resendAfter
 		}
-		if now.Sub(time.UnixMilli(f.Asked)) < tellAgain {
+		if now.Sub(time.UnixMilli(f.Asked)) < resendAfter {
 			continue
 		}
-		id := strings.TrimPrefix(it.Key, followerPrefix)
-		err := actors.Ask(ctx.Room(SubscriptionKind, actors.RoomFor(id)), newsPath, n, func(ctx *actors.Context, _ struct{}, err error) { heard(ctx, id, n, err) })
+		err := actors.Ask(ctx.Room(SubscriptionKind, actors.RoomFor(id)), notifyPath, n, func(ctx *actors.Context, _ struct{}, err error) {
+			if err := notified(ctx, id, n, err); err != nil && !errors.As(err, new(*actors.Refusal)) { // else it has too many links at the moment
+				ctx.Logger().Warn("a subscription was not notified of new data, and is notified again", "subscription", id, "err", err)
+			}
+		})
 		if err != nil { // too many calls are under way
 			again = time.Second
 			break
 		}
 		f.Asked = now.UnixMilli()
-		if err := ctx.Storage().PutJSON(it.Key, f); err != nil {
+		if err := ctx.Storage().PutJSON(followerPrefix+id, f); err != nil {
 			return err
 		}
 	}
 	if again > 0 {
-		if err := ctx.Storage().Schedule(alarmTell, now.Add(again), 0); err != nil {
+		if err := ctx.Storage().Schedule(alarmNotify, now.Add(again), 0); err != nil {
 			return err
 		}
 	}
 	if s == nil {
 		return nil
 	}
-	if s.Told = 0; len(followers) > 0 {
-		s.Told = now.UnixMilli()
+	if s.Notified = 0; len(followers) > 0 {
+		s.Notified = now.UnixMilli()
 	}
 	return s.save(ctx)
 }
 
-// heard notes what a subscription has answered.
-func heard(ctx *actors.Context, id string, n news, err error) {
-	if err := hear(ctx, id, n, err); err != nil && !errors.As(err, new(*actors.Refusal)) { // else it has no room yet
-		ctx.Logger().Warn("a subscription was told where a stream ends, and is told again", "subscription", id, "err", err)
-	}
-}
-
-func hear(ctx *actors.Context, id string, n news, answer error) error {
+// notified records the answer of a subscription to a notification.
+func notified(ctx *actors.Context, id string, n notification, answer error) error {
 	key := followerPrefix + id
 	var f follower
 	if found, err := ctx.Storage().GetJSON(key, &f); err != nil || !found {
@@ -238,12 +233,12 @@ func hear(ctx *actors.Context, id string, n news, answer error) error {
 	if err != nil {
 		return err
 	}
-	_, more := s.newsFor(&f)
+	_, more := s.notificationFor(&f)
 	switch {
 	case !more:
 		return nil
 	case s == nil: // it was deleted meanwhile
-		return ctx.Storage().Schedule(alarmTell, time.Now(), 0)
+		return ctx.Storage().Schedule(alarmNotify, time.Now(), 0)
 	}
-	return s.announce(ctx)
+	return s.scheduleNotify(ctx)
 }

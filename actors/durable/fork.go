@@ -11,8 +11,8 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 )
 
-// branch asks a stream whether another one may continue it. The answer says where and how.
-type branch struct {
+// forkRequest asks a stream whether another one may continue it. The answer says where and how.
+type forkRequest struct {
 	Fork    string `json:"fork"` // the id of the fork
 	Offset  string `json:"offset,omitempty"`
 	Sub     int    `json:"sub,omitempty"`
@@ -32,12 +32,12 @@ func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) err
 	if err := noteAsked(ctx, from.Room, s.ID); err != nil {
 		return err
 	}
-	question := branch{Fork: s.ID, Offset: from.Offset, Sub: from.Sub, Type: s.Type}
-	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, question, func(ctx *actors.Context, a branch, err error) {
+	request := forkRequest{Fork: s.ID, Offset: from.Offset, Sub: from.Sub, Type: s.Type}
+	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, request, func(ctx *actors.Context, a forkRequest, err error) {
 		if err = errors.Join(err, forgetAsked(ctx, from.Room, s.ID)); err == nil {
 			err = ctx.Storage().Transaction(func(*actors.Storage) error { return continueAt(ctx, s, a, body, w) })
 		}
-		if err != nil { // the other stream may have noted a fork that there is not
+		if err != nil { // the other stream may have noted a fork that does not exist
 			err = errors.Join(err, releaseLater(ctx, from.Room, s.ID))
 		}
 		answer(ctx, w, err)
@@ -45,7 +45,7 @@ func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) err
 }
 
 // continueAt creates the fork as the answer says, unless there is a stream now.
-func continueAt(ctx *actors.Context, s *state, a branch, body []byte, w http.ResponseWriter) error {
+func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w http.ResponseWriter) error {
 	now, err := load(ctx)
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func continueAt(ctx *actors.Context, s *state, a branch, body []byte, w http.Res
 	return begin(ctx, s, body, w)
 }
 
-// A room that asks another one to be its source notes that first. If it ends before the answer comes,
+// A room that asks another one to be its source records that first. If it ends before the answer comes,
 // an alarm releases the other room, which would otherwise keep its data for this stream for ever.
 
 // askedTime is how long a room may wait for the answer.
@@ -91,8 +91,8 @@ func forgetAsked(ctx *actors.Context, room, id string) error {
 	if n == 0 {
 		return errors.New("the answer came too late")
 	}
-	others, err := ctx.Storage().List(actors.ListOptions{Prefix: askedPrefix, Limit: 1})
-	if err != nil || len(others) > 0 {
+	others, err := hasKeys(ctx, askedPrefix)
+	if err != nil || others {
 		return err
 	}
 	return ctx.Storage().Unschedule(alarmAsked)
@@ -127,12 +127,8 @@ func answer(ctx *actors.Context, w http.ResponseWriter, err error) {
 	}
 }
 
-// addFork answers a room that wants to continue this stream, and notes it.
-func addFork(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
-	var b branch
-	if err := json.NewDecoder(r.Body).Decode(&b); err != nil {
-		return err
-	}
+// addFork answers a room that wants to continue this stream, and records it.
+func addFork(ctx *actors.Context, s *state, w http.ResponseWriter, b forkRequest) error {
 	switch {
 	case s == nil:
 		return errNoStream
@@ -161,7 +157,7 @@ func addFork(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Reque
 }
 
 // askSource asks the room that has the data where a sub-offset leads, and then answers.
-func (s *state) askSource(ctx *actors.Context, at int64, b branch, w http.ResponseWriter) error {
+func (s *state) askSource(ctx *actors.Context, at int64, b forkRequest, w http.ResponseWriter) error {
 	if err := ctx.Hold(w); err != nil {
 		return err
 	}
@@ -169,8 +165,8 @@ func (s *state) askSource(ctx *actors.Context, at int64, b branch, w http.Respon
 	if err != nil {
 		return err
 	}
-	question := branch{Offset: Offset{s.Born, at}.String(), Sub: b.Sub}
-	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, question, func(ctx *actors.Context, a branch, err error) {
+	request := forkRequest{Offset: Offset{s.Born, at}.String(), Sub: b.Sub}
+	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, request, func(ctx *actors.Context, a forkRequest, err error) {
 		if err == nil && a.At > from.To {
 			err = errSub
 		}
@@ -185,13 +181,13 @@ func (s *state) askSource(ctx *actors.Context, at int64, b branch, w http.Respon
 }
 
 // accept answers where a fork begins. Without a fork, another stream only wants to know that.
-func (s *state) accept(ctx *actors.Context, at int64, b branch, w http.ResponseWriter) error {
+func (s *state) accept(ctx *actors.Context, at int64, b forkRequest, w http.ResponseWriter) error {
 	if b.Fork != "" {
 		if err := ctx.Storage().Put(forkPrefix+b.Fork, nil); err != nil {
 			return err
 		}
 	}
-	return answerJSON(w, http.StatusOK, branch{Type: s.Type, Born: s.Born, At: at, TTL: s.TTL, Expires: s.Expires})
+	return answerJSON(w, http.StatusOK, forkRequest{Type: s.Type, Born: s.Born, At: at, TTL: s.TTL, Expires: s.Expires})
 }
 
 var errSub = badHeader(headerForkSub, "goes beyond the append that follows the offset")

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -25,15 +26,9 @@ func Kind() actors.Kind { return Limits{}.Kind() }
 // Kind returns the kind of the rooms that are streams. All nodes of a cluster need it, and the same
 // limits.
 func (l Limits) Kind() actors.Kind {
-	if l.MaxBytes == 0 {
-		l.MaxBytes = 256 << 30
-	}
-	if l.MaxProducers == 0 {
-		l.MaxProducers = 10_000
-	}
-	if l.PartBytes == 0 {
-		l.PartBytes = 2 << 20
-	}
+	l.MaxBytes = cmp.Or(l.MaxBytes, 256<<30)
+	l.MaxProducers = cmp.Or(l.MaxProducers, 10_000)
+	l.PartBytes = cmp.Or(l.PartBytes, 2<<20)
 	if l.DiskFull == nil {
 		l.DiskFull = func() bool { return false }
 	}
@@ -59,13 +54,13 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 	}
 	switch r.URL.Path {
 	case followPath:
-		return follow(ctx, s, w, r)
+		return withJSON(r, func(q followRequest) error { return follow(ctx, s, w, q) })
 	case inheritedPath:
 		return readInherited(ctx, s, w, r)
 	case forkPath:
-		return addFork(ctx, s, w, r)
-	case keepPath:
-		return keep(ctx, s, w, r)
+		return withJSON(r, func(q forkRequest) error { return addFork(ctx, s, w, q) })
+	case storePartPath:
+		return storePart(ctx, s, w, r)
 	case releasePath:
 		return dropFork(ctx, s, w, r)
 	}
@@ -83,7 +78,7 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 		if err := b.append(ctx, s, w, r); err != nil {
 			return err
 		}
-		return b.seal(ctx, s)
+		return b.offload(ctx, s)
 	case http.MethodDelete:
 		if err := remove(ctx, s); err != nil {
 			return err
@@ -113,14 +108,14 @@ func (*stream) Alarm(ctx *actors.Context, a actors.AlarmInfo) error {
 		return releaseAsked(ctx)
 	}
 	s, err := load(ctx) // which deletes it
-	if a.Name == alarmTell && err == nil {
-		return tell(ctx, s)
+	if a.Name == alarmNotify && err == nil {
+		return notify(ctx, s)
 	}
 	if s == nil || err != nil || s.Deleted {
 		return err
 	}
-	if a.Name == alarmEnlist {
-		return s.enlist(ctx)
+	if a.Name == alarmRegister {
+		return s.register(ctx)
 	}
 	return s.save(ctx) // it was used meanwhile
 }

@@ -16,16 +16,16 @@ type link struct {
 	Tail     string `json:"tail,omitempty"`     // the end of the stream
 }
 
-// due reports whether there is something new for a worker.
-func (l *link) due() bool { return l.Tail > l.Acked }
+// pending reports whether there is something new for a worker.
+func (l *link) pending() bool { return l.Tail > l.Acked }
 
 // streamInfo describes a link to clients.
 type streamInfo struct {
-	Path  string `json:"path"`
-	Type  string `json:"link_type"`
-	Acked string `json:"acked_offset"`
-	Tail  string `json:"tail_offset,omitempty"`
-	Due   bool   `json:"has_pending,omitempty"`
+	Path    string `json:"path"`
+	Type    string `json:"link_type"`
+	Acked   string `json:"acked_offset"`
+	Tail    string `json:"tail_offset,omitempty"`
+	Pending bool   `json:"has_pending,omitempty"`
 }
 
 // Types of links.
@@ -45,7 +45,7 @@ func (l *link) info(path string) streamInfo {
 	return i
 }
 
-// maxLinks is how many bytes the links of a subscription may have as JSON, so that an answer has room
+// maxLinks is how many bytes the links of a subscription may have as JSON, so that an answer has space
 // for all of them. With short paths these are more than 4,000 streams.
 const maxLinks = 900 << 10
 
@@ -61,13 +61,13 @@ func getLink(ctx *actors.Context, path string) (l link, known bool, err error) {
 	return l, known, err
 }
 
-// putLink stores a link, and whether something is due.
+// putLink stores a link, and whether something is pending.
 func putLink(ctx *actors.Context, path string, l link) error {
 	var err error
-	if l.due() {
-		err = ctx.Storage().Put(duePrefix+path, nil)
+	if l.pending() {
+		err = ctx.Storage().Put(pendingPrefix+path, nil)
 	} else {
-		_, err = ctx.Storage().Delete(duePrefix + path)
+		_, err = ctx.Storage().Delete(pendingPrefix + path)
 	}
 	if err != nil {
 		return err
@@ -77,32 +77,28 @@ func putLink(ctx *actors.Context, path string, l link) error {
 
 // dropLink removes a link.
 func (s *record) dropLink(ctx *actors.Context, path string) error {
-	n, err := ctx.Storage().Delete(linkPrefix+path, duePrefix+path)
+	n, err := ctx.Storage().Delete(linkPrefix+path, pendingPrefix+path)
 	if n > 0 {
 		s.Size -= linkSize(path)
 	}
 	return err
 }
 
-// reserve makes room for one more link. A link that only matches the pattern, and has nothing due, can
-// go: the stream tells its next news with the offset at which it continues. If all links are needed, the
+// reserve makes space for one more link. A link that only matches the pattern, and has nothing pending, can
+// go: the stream sends its next notification with the offset at which it continues. If all links are needed, the
 // error is errLinks.
 func (s *record) reserve(ctx *actors.Context, path string) error {
 	size := linkSize(path)
 	if s.Size+size > maxLinks {
-		links, err := ctx.Storage().List(actors.ListOptions{Prefix: linkPrefix})
+		links, err := listJSON[link](ctx, linkPrefix)
 		if err != nil {
 			return err
 		}
 		for _, it := range links {
-			var l link
-			if err := json.Unmarshal(it.Value, &l); err != nil {
-				return err
-			}
-			if l.Explicit || l.due() {
+			if it.value.Explicit || it.value.pending() {
 				continue
 			}
-			if err := s.dropLink(ctx, strings.TrimPrefix(it.Key, linkPrefix)); err != nil {
+			if err := s.dropLink(ctx, it.name); err != nil {
 				return err
 			}
 			if s.Size+size <= maxLinks*9/10 { // so that the next ones need not look again
@@ -123,8 +119,8 @@ var (
 	errLinks       = actors.Refuse(http.StatusInsufficientStorage, "too_many_links", "The subscription has as many streams as it can remember. Create another one for the others.")
 )
 
-// learn notes where a stream ends.
-func (s *record) learn(ctx *actors.Context, n news) error {
+// updateLink records where a stream ends.
+func (s *record) updateLink(ctx *actors.Context, n notification) error {
 	l, known, err := getLink(ctx, n.Path)
 	if err != nil {
 		return err
@@ -152,16 +148,12 @@ func (s *record) learn(ctx *actors.Context, n news) error {
 	return s.save(ctx)
 }
 
-// hearNews answers a stream that has something new.
-func (b subscription) hearNews(ctx *actors.Context, s *record, w http.ResponseWriter, r *http.Request) error {
-	var n news
-	if err := json.NewDecoder(r.Body).Decode(&n); err != nil {
-		return err
-	}
+// answerNotification answers a stream that has something new.
+func (b subscription) answerNotification(ctx *actors.Context, s *record, w http.ResponseWriter, n notification) error {
 	if s == nil {
 		return errNotFollowed
 	}
-	if err := s.learn(ctx, n); err != nil {
+	if err := s.updateLink(ctx, n); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -169,12 +161,8 @@ func (b subscription) hearNews(ctx *actors.Context, s *record, w http.ResponseWr
 	return err
 }
 
-// link notes streams that a client has named. Each has to be told, and then linked.
-func (s *record) link(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
-	var paths []string
-	if err := json.NewDecoder(r.Body).Decode(&paths); err != nil {
-		return err
-	}
+// link records streams that a client has named. Manager then asks each of them where it ends.
+func (s *record) link(ctx *actors.Context, w http.ResponseWriter, paths []string) error {
 	if err := s.linkAll(ctx, paths); err != nil {
 		return err
 	}
@@ -182,7 +170,7 @@ func (s *record) link(ctx *actors.Context, w http.ResponseWriter, r *http.Reques
 	return nil
 }
 
-// linkAll notes named streams.
+// linkAll records named streams.
 func (s *record) linkAll(ctx *actors.Context, paths []string) error {
 	for _, path := range paths {
 		l, known, err := getLink(ctx, path)
@@ -204,11 +192,7 @@ func (s *record) linkAll(ctx *actors.Context, paths []string) error {
 }
 
 // unlink removes a stream that a client has named. If it matches the pattern, it stays.
-func (s *record) unlink(ctx *actors.Context, w http.ResponseWriter, r *http.Request) error {
-	var path string
-	if err := json.NewDecoder(r.Body).Decode(&path); err != nil {
-		return err
-	}
+func (s *record) unlink(ctx *actors.Context, w http.ResponseWriter, path string) error {
 	w.WriteHeader(http.StatusNoContent)
 	l, known, err := getLink(ctx, path)
 	if err != nil || !known || !l.Explicit {
@@ -228,27 +212,23 @@ func (s *record) unlink(ctx *actors.Context, w http.ResponseWriter, r *http.Requ
 
 // allLinks describes all streams of the subscription.
 func allLinks(ctx *actors.Context) ([]streamInfo, error) {
-	links, err := ctx.Storage().List(actors.ListOptions{Prefix: linkPrefix})
+	links, err := listJSON[link](ctx, linkPrefix)
 	all := make([]streamInfo, len(links))
 	for i, it := range links {
-		var l link
-		if err := json.Unmarshal(it.Value, &l); err != nil {
-			return nil, err
-		}
-		all[i] = l.info(strings.TrimPrefix(it.Key, linkPrefix))
+		all[i] = it.value.info(it.name)
 	}
 	return all, err
 }
 
-// maxSnapshot is how many bytes the streams of one wake may have. If more are due, the next wake has them.
+// maxSnapshot is how many bytes the streams of one wake may have. If more are pending, the next wake has them.
 const maxSnapshot = 96 << 10
 
-// dueLinks describes the streams with something new, up to maxSnapshot.
-func dueLinks(ctx *actors.Context) ([]streamInfo, error) {
-	items, err := ctx.Storage().List(actors.ListOptions{Prefix: duePrefix, Limit: maxSnapshot / linkSize("")})
+// pendingLinks describes the streams with something new, up to maxSnapshot.
+func pendingLinks(ctx *actors.Context) ([]streamInfo, error) {
+	items, err := ctx.Storage().List(actors.ListOptions{Prefix: pendingPrefix, Limit: maxSnapshot / linkSize("")})
 	all, size := []streamInfo{}, 0
 	for _, it := range items {
-		path := strings.TrimPrefix(it.Key, duePrefix)
+		path := strings.TrimPrefix(it.Key, pendingPrefix)
 		if size += linkSize(path); size > maxSnapshot {
 			break
 		}
@@ -257,7 +237,7 @@ func dueLinks(ctx *actors.Context) ([]streamInfo, error) {
 			return nil, err
 		}
 		i := l.info(path)
-		i.Tail, i.Due = l.Tail, true
+		i.Tail, i.Pending = l.Tail, true
 		all = append(all, i)
 	}
 	return all, err

@@ -136,13 +136,13 @@ func (m Manager) Create(ctx context.Context, id, root string, c Config) (actors.
 		return actors.Reply{}, err
 	}
 	key, room := s.current().public().ID, SubscriptionRoom(id)
-	reply, err := m.send(ctx, room, http.MethodPut, "/", "", wanted{ID: id, Root: root, Key: key, Config: c})
+	reply, err := m.send(ctx, room, http.MethodPut, "/", "", createRequest{ID: id, Root: root, Key: key, Config: c})
 	if err != nil || reply.Status >= http.StatusBadRequest || reply.Header.Get(headerReady) != "" {
 		return reply, err
 	}
 	paths := c.Streams
 	if c.Pattern != "" {
-		matching, err := m.watch(ctx, watcher{Subscription: id, Made: reply.Header.Get(headerMade), Pattern: string(c.Pattern)})
+		matching, err := m.watch(ctx, watcher{Subscription: id, Instance: reply.Header.Get(headerInstance), Pattern: string(c.Pattern)})
 		if err != nil {
 			return actors.Reply{}, m.abandon(ctx, id, err)
 		}
@@ -203,12 +203,12 @@ const (
 // follow tells streams about a subscription, and the subscription where they end. If it is complete then,
 // key is the id of the key that signs webhooks, and otherwise empty.
 func (m Manager) follow(ctx context.Context, id string, paths []string, key string) (actors.Reply, error) {
-	all := make([]news, len(paths))
+	all := make([]notification, len(paths))
 	group, limited := errgroup.WithContext(ctx)
 	group.SetLimit(followAtOnce)
 	for i, path := range paths {
 		group.Go(func() error {
-			return m.ask(limited, StreamRoom(path), http.MethodPost, followPath, map[string]string{"subscription": id, "path": path}, &all[i])
+			return m.ask(limited, StreamRoom(path), http.MethodPost, followPath, followRequest{id, path}, &all[i])
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -217,7 +217,7 @@ func (m Manager) follow(ctx context.Context, id string, paths []string, key stri
 	for {
 		part := all[:min(len(all), linkAtOnce)]
 		all = all[len(part):]
-		q := linkedStreams{News: part}
+		q := linkedStreams{Notifications: part}
 		if len(all) == 0 {
 			q.Key = key
 		}
@@ -257,7 +257,7 @@ func (m Manager) Delete(ctx context.Context, id, version string) (actors.Reply, 
 	return m.send(ctx, SubscriptionRoom(id), http.MethodDelete, "/", version, nil)
 }
 
-// claimWait is how long a worker waits if nothing is due. A stream tells its subscriptions a moment after
+// claimWait is how long a worker waits if nothing is pending. A stream tells its subscriptions a moment after
 // an append, and a worker may know of the append before them.
 const claimWait = time.Second
 

@@ -69,8 +69,8 @@ const maxAppend = actors.MaxAnswer - 64<<10
 const maxPiece = actors.MaxStorageValue - 1
 
 const (
-	goesOn = 0
-	ends   = 1
+	continues = 0
+	ends      = 1
 )
 
 func dataKey(at int64) string { return fmt.Sprintf("%s%016d", dataPrefix, at) }
@@ -80,7 +80,7 @@ func (s *state) add(ctx *actors.Context, data []byte) error {
 	for len(data) > 0 {
 		piece := data[:min(len(data), maxPiece)]
 		data = data[len(piece):]
-		mark := byte(goesOn)
+		mark := byte(continues)
 		if len(data) == 0 {
 			mark = ends
 		}
@@ -93,20 +93,20 @@ func (s *state) add(ctx *actors.Context, data []byte) error {
 		}
 		s.Tail += int64(len(piece))
 	}
-	if err := s.announce(ctx); err != nil {
+	if err := s.scheduleNotify(ctx); err != nil {
 		return err
 	}
 	return ctx.Broadcast("appended", struct{}{})
 }
 
 // An answer has about this much data, if the first append does not have more.
-const wantedAnswer = 512 << 10
+const targetAnswer = 512 << 10
 
 // data returns what the room itself has from a position on, up to limit, and where that ends. It ends
 // where an append does, or at limit.
 func data(ctx *actors.Context, from, limit int64) (out []byte, next int64, err error) {
 	whole, next := 0, from // up to the last append that fits
-	out = make([]byte, 0, max(0, min(limit-from, wantedAnswer+maxPiece)))
+	out = make([]byte, 0, max(0, min(limit-from, targetAnswer+maxPiece)))
 	err = eachPiece(ctx, from, func(at int64, mark byte, piece []byte) bool {
 		if at >= limit {
 			return false
@@ -123,7 +123,7 @@ func data(ctx *actors.Context, from, limit int64) (out []byte, next int64, err e
 		if mark == ends || end == limit {
 			whole, next = len(out), end
 		}
-		return end < limit && whole < wantedAnswer
+		return end < limit && whole < targetAnswer
 	})
 	return out[:whole], next, err
 }

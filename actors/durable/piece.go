@@ -2,9 +2,11 @@ package durable
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/persistence"
@@ -51,7 +53,7 @@ func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset str
 		}
 		h := reply.Header
 		p.Type, p.To, p.Last = h.Get("Content-Type"), h.Get(HeaderNext), h.Get("Parlor-Last-Event-Id")
-		left, elsewhere := elsewhereIn(h)
+		left, elsewhere := remoteRangeIn(h)
 		if !elsewhere {
 			if len(p.Data)+len(reply.Body) > maxJoined && len(p.Data) > 0 {
 				p.To = offset
@@ -72,12 +74,12 @@ func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset str
 			if left, elsewhere, err = left.next(reply.Header); err != nil {
 				return p, err
 			}
-			if elsewhere && len(p.Data) >= wantedAnswer {
+			if elsewhere && len(p.Data) >= targetAnswer {
 				p.To = left.offset(p.To)
 				return p, nil
 			}
 		}
-		if len(p.Data) >= wantedAnswer {
+		if len(p.Data) >= targetAnswer {
 			return p, nil
 		}
 		offset = p.To
@@ -94,4 +96,55 @@ func (p *Piece) add(data []byte) {
 }
 
 // maxJoined is the size of the largest piece that consists of several answers.
-const maxJoined = 2 * wantedAnswer
+const maxJoined = 2 * targetAnswer
+
+// remoteRange is data that another room has.
+type remoteRange struct {
+	room     string
+	from, to int64
+	after    *remoteRange // what follows that
+}
+
+// remoteRangeIn returns which room has the data that a reader asked for. It returns false if the answer
+// has the data itself.
+func remoteRangeIn(h http.Header) (*remoteRange, bool) {
+	room := h.Get(headerSource)
+	if room == "" {
+		return nil, false
+	}
+	r := &remoteRange{room: room}
+	r.from, _ = strconv.ParseInt(h.Get(headerFrom), 10, 64)
+	r.to, _ = strconv.ParseInt(h.Get(headerTo), 10, 64)
+	return r, true
+}
+
+// target returns what to ask the room for.
+func (r *remoteRange) target() string {
+	return fmt.Sprintf("%s?from=%d&to=%d", inheritedPath, r.from, r.to)
+}
+
+// next returns what is left after an answer of the room, or false if that is nothing.
+func (r *remoteRange) next(answer http.Header) (*remoteRange, bool, error) {
+	if deeper, ok := remoteRangeIn(answer); ok {
+		if deeper.to < r.to {
+			deeper.after = &remoteRange{room: r.room, from: deeper.to, to: r.to, after: r.after}
+		} else {
+			deeper.after = r.after
+		}
+		return deeper, true, nil
+	}
+	at, err := strconv.ParseInt(answer.Get(headerTo), 10, 64)
+	if err != nil || at <= r.from && r.from < r.to {
+		return nil, false, fmt.Errorf("room %s lacks data from %d to %d", r.room, r.from, r.to)
+	}
+	if at < r.to {
+		return &remoteRange{room: r.room, from: at, to: r.to, after: r.after}, true, nil
+	}
+	return r.after, r.after != nil, nil
+}
+
+// offset returns the offset at which the range begins. It needs any other offset of the stream.
+func (r *remoteRange) offset(other string) string {
+	o, _ := parseOffset(other)
+	return Offset{o.Born, r.from}.String()
+}

@@ -1,7 +1,6 @@
 package durable
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 	"strconv"
@@ -36,9 +35,9 @@ func (s *state) remember(ctx *actors.Context, p *producerMark) error {
 // producerTime is how long a producer is remembered after its last request, at least.
 const producerTime = 7 * 24 * time.Hour
 
-// admit reports whether there is room for a new producer. Once a day, it forgets those that were not
+// admit reports whether there is space for a new producer. Once a day, it forgets those that were not
 // used for long.
-func (s *state) admit(ctx *actors.Context, most int) (bool, error) {
+func (s *state) admit(ctx *actors.Context, limit int) (bool, error) {
 	now := time.Now()
 	if now.Sub(time.UnixMilli(s.Swept)) >= 24*time.Hour {
 		if err := s.sweep(ctx, now.Add(-producerTime).UnixMilli()); err != nil {
@@ -46,7 +45,7 @@ func (s *state) admit(ctx *actors.Context, most int) (bool, error) {
 		}
 		s.Swept = now.UnixMilli()
 	}
-	if s.Producers < most {
+	if s.Producers < limit {
 		return true, nil
 	}
 	return false, s.save(ctx)
@@ -54,19 +53,15 @@ func (s *state) admit(ctx *actors.Context, most int) (bool, error) {
 
 // sweep forgets the producers that were last used before a time, and counts the others.
 func (s *state) sweep(ctx *actors.Context, before int64) error {
-	items, err := ctx.Storage().List(actors.ListOptions{Prefix: producerPrefix})
+	items, err := listJSON[producer](ctx, producerPrefix)
 	if err != nil {
 		return err
 	}
 	s.Producers = 0
 	for _, it := range items {
-		var p producer
-		if err := json.Unmarshal(it.Value, &p); err != nil {
-			return err
-		}
-		if p.Used >= before {
+		if it.value.Used >= before {
 			s.Producers++
-		} else if _, err := ctx.Storage().Delete(it.Key); err != nil {
+		} else if _, err := ctx.Storage().Delete(producerPrefix + it.name); err != nil {
 			return err
 		}
 	}

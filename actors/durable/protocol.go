@@ -1,6 +1,9 @@
 package durable
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -54,9 +57,9 @@ func badHeader(name, want string) error {
 func closes(h http.Header) bool { return strings.EqualFold(h.Get(HeaderClosed), "true") }
 
 // wholeNumber reads digits without a sign and without leading zeros.
-func wholeNumber(text string, most int64) (int64, bool) {
+func wholeNumber(text string, limit int64) (int64, bool) {
 	n, err := strconv.ParseInt(text, 10, 64)
-	return n, err == nil && n >= 0 && n <= most && strconv.FormatInt(n, 10) == text
+	return n, err == nil && n >= 0 && n <= limit && strconv.FormatInt(n, 10) == text
 }
 
 // refuse answers with a refusal and keeps the headers that are set, which an error would not.
@@ -67,4 +70,72 @@ func refuse(w http.ResponseWriter, no *actors.Refusal) error {
 // conflict answers 409.
 func conflict(w http.ResponseWriter, code, message string) error {
 	return refuse(w, actors.Refuse(http.StatusConflict, code, message))
+}
+
+// Problem is a refused request about a subscription, in the form that the protocol has for that.
+type Problem struct {
+	Status  int
+	Code    string
+	Message string
+}
+
+// Error implements error.
+func (p *Problem) Error() string { return p.Code + ": " + p.Message }
+
+// Body returns the answer for the client.
+func (p *Problem) Body() []byte {
+	body, _ := json.Marshal(map[string]any{"error": map[string]string{"code": p.Code, "message": p.Message}}) // text can always be converted
+	return body
+}
+
+// problemOf returns the Problem in an answer.
+func problemOf(r actors.Reply) *Problem {
+	var body struct {
+		Error struct{ Code, Message string }
+	}
+	_ = json.Unmarshal(r.Body, &body) // without it, the status says enough
+	return &Problem{r.Status, body.Error.Code, body.Error.Message}
+}
+
+func invalid(format string, args ...any) error {
+	return &Problem{http.StatusBadRequest, "INVALID_REQUEST", fmt.Sprintf(format, args...)}
+}
+
+// fail answers with a Problem.
+func fail(w http.ResponseWriter, status int, code, format string, args ...any) error {
+	return (&Problem{status, code, fmt.Sprintf(format, args...)}).answer(w)
+}
+
+func (p *Problem) answer(w http.ResponseWriter) error {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(p.Status)
+	_, err := w.Write(p.Body())
+	return err
+}
+
+// ErrNoSubscription is the answer if there is no such subscription, and also to clients that must not
+// know of it.
+var ErrNoSubscription = &Problem{http.StatusNotFound, "SUBSCRIPTION_NOT_FOUND", "There is no such subscription that you may use."}
+
+// withJSON decodes the body of a request from another room or from Manager, and calls handle with it.
+func withJSON[T any](r *http.Request, handle func(T) error) error {
+	var q T
+	if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
+		return err
+	}
+	return handle(q)
+}
+
+func answerJSON(w http.ResponseWriter, status int, v any) error {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}
+
+// isGone reports whether another room has answered that there is nothing of that sort.
+func isGone(err error) bool {
+	no, ok := errors.AsType[*actors.Refusal](err)
+	return ok && no.Status == http.StatusNotFound
 }

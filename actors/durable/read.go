@@ -52,7 +52,7 @@ func read(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request)
 			return err
 		}
 		h.Set(HeaderNext, Offset{s.Born, p.To}.String())
-		elsewhere(h, p.Room, from, p.To)
+		setRemoteRange(h, p.Room, from, p.To)
 		return nil
 	}
 	out, next, err := data(ctx, from, s.Tail)
@@ -92,8 +92,8 @@ func (s *state) position(offset string) (int64, error) {
 	return o.At, nil
 }
 
-// elsewhere tells a reader which room has the data between two positions.
-func elsewhere(h http.Header, room string, from, to int64) {
+// setRemoteRange tells a reader which room has the data between two positions.
+func setRemoteRange(h http.Header, room string, from, to int64) {
 	h.Set(headerSource, room)
 	h.Set(headerFrom, strconv.FormatInt(from, 10))
 	h.Set(headerTo, strconv.FormatInt(to, 10))
@@ -115,7 +115,7 @@ func readInherited(ctx *actors.Context, s *state, w http.ResponseWriter, r *http
 		if err != nil {
 			return err
 		}
-		elsewhere(w.Header(), p.Room, from, min(to, p.To))
+		setRemoteRange(w.Header(), p.Room, from, min(to, p.To))
 		return nil
 	}
 	out, next, err := data(ctx, from, to)

@@ -14,28 +14,28 @@ import (
 const (
 	inheritedPath = "/inherited"
 	forkPath      = "/fork"
-	keepPath      = "/keep"
+	storePartPath = "/keep"
 	releasePath   = "/release"
 )
 
 // remove deletes the stream. If there are forks, their readers still need the data, and only
 // clients can't use the stream any more.
 func remove(ctx *actors.Context, s *state) error {
-	forks, err := ctx.Storage().List(actors.ListOptions{Prefix: forkPrefix, Limit: 1})
+	forks, err := hasKeys(ctx, forkPrefix)
 	if err != nil {
 		return err
 	}
 	if err := ctx.Broadcast("deleted", struct{}{}); err != nil { // wakes all who wait
 		return err
 	}
-	if len(forks) > 0 {
+	if forks {
 		s.Deleted = true
 		err = s.save(ctx)
 	} else {
 		err = s.erase(ctx)
 	}
-	if err == nil && s.Told > 0 {
-		err = ctx.Storage().Schedule(alarmTell, time.Now(), 0)
+	if err == nil && s.Notified > 0 {
+		err = ctx.Storage().Schedule(alarmNotify, time.Now(), 0)
 	}
 	return errors.Join(err, s.unlist(ctx))
 }
@@ -52,30 +52,21 @@ func (s *state) unlist(ctx *actors.Context) error {
 // parts.
 func (s *state) erase(ctx *actors.Context) error {
 	storage := ctx.Storage()
-	parts, err := partRooms(ctx)
+	parts, err := listJSON[part](ctx, partPrefix)
 	if err != nil {
 		return err
 	}
-	for _, from := range s.Moving {
-		parts = append(parts, sealedRoom(s.ID, from))
+	var rooms []string
+	for _, p := range parts {
+		rooms = append(rooms, p.value.Room)
 	}
-	// Followers may want the next stream at this path, too. The rest is for other rooms.
-	var kept []actors.Item
-	for _, prefix := range []string{followerPrefix, askedPrefix, releasePrefix} {
-		items, err := storage.List(actors.ListOptions{Prefix: prefix})
-		if err != nil {
-			return err
-		}
-		kept = append(kept, items...)
+	for _, from := range s.Moving {
+		rooms = append(rooms, partRoom(s.ID, from))
 	}
 	alarms := storage.Scheduled()
-	if err := storage.DeleteAll(); err != nil {
+	// Followers may want the next stream at this path, too. The rest is for other rooms.
+	if err := deleteAllExcept(ctx, followerPrefix, askedPrefix, releasePrefix); err != nil {
 		return err
-	}
-	for _, it := range kept {
-		if err := storage.Put(it.Key, it.Value); err != nil {
-			return err
-		}
 	}
 	for _, name := range []string{alarmAsked, alarmRelease} {
 		if at, ok := alarms[name]; ok {
@@ -84,7 +75,7 @@ func (s *state) erase(ctx *actors.Context) error {
 			}
 		}
 	}
-	for _, room := range parts {
+	for _, room := range rooms {
 		if err := releaseLater(ctx, room, s.ID); err != nil {
 			return err
 		}
@@ -92,7 +83,7 @@ func (s *state) erase(ctx *actors.Context) error {
 	return nil
 }
 
-// releaseLater has the next alarm tell a room to forget what it has for a stream: that a fork with this
+// releaseLater sets an alarm that tells a room to forget what it has for a stream: that a fork with this
 // id needs its data, or an entry of the directory.
 func releaseLater(ctx *actors.Context, room, id string) error {
 	if err := ctx.Storage().Put(releasePrefix+room+"/"+id, nil); err != nil {
@@ -131,7 +122,7 @@ func release(ctx *actors.Context) error {
 	return nil
 }
 
-// dropFork hears from a fork that was deleted. The last one takes a deleted stream with it.
+// dropFork removes a fork that was deleted. After the last one, a deleted stream is erased.
 func dropFork(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
 	w.WriteHeader(http.StatusNoContent)
 	if s == nil {
@@ -140,8 +131,8 @@ func dropFork(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Requ
 	if _, err := ctx.Storage().Delete(forkPrefix + r.URL.Query().Get("fork")); err != nil {
 		return err
 	}
-	forks, err := ctx.Storage().List(actors.ListOptions{Prefix: forkPrefix, Limit: 1})
-	if err != nil || len(forks) > 0 || !s.Deleted {
+	forks, err := hasKeys(ctx, forkPrefix)
+	if err != nil || forks || !s.Deleted {
 		return err
 	}
 	return s.erase(ctx)

@@ -74,14 +74,14 @@ func answerSigners(ctx *actors.Context, w http.ResponseWriter, rotate bool) erro
 	return answerJSON(w, http.StatusOK, s)
 }
 
-// askSigners is how often a node asks for the keys. It is much less than keyOverlap.
-const askSigners = time.Minute
+// refreshSigners is how often a node asks for the keys. It is much less than keyOverlap.
+const refreshSigners = time.Minute
 
 // signer returns the key that signs a webhook now. While the room with the keys can't be reached, the keys
 // that the node knows are good enough.
 func (h *hooks) signer(w *actors.Work) (signer, error) {
 	known := h.signers.Load()
-	if known != nil && time.Since(known.read) < askSigners {
+	if known != nil && time.Since(known.read) < refreshSigners {
 		return known.current(), nil
 	}
 	answer := make(chan error, 1)

@@ -39,10 +39,10 @@ type state struct {
 	Used      int64         `json:"used,omitempty"`    // when the stream was used last, in Unix milliseconds, if it has a TTL
 	Deleted   bool          `json:"deleted,omitempty"` // only forks still read it
 	Source    *source       `json:"source,omitempty"`  // of a fork
-	Told      int64         `json:"told,omitempty"`    // when its followers were told last, in Unix milliseconds; 0 if there are none
+	Notified  int64         `json:"told,omitempty"`    // when its followers were last notified, in Unix milliseconds; 0 if there are none
 }
 
-// source says which stream a fork continues, in the words of its creator.
+// source says which stream a fork continues, as its creator wrote it.
 type source struct {
 	Room   string `json:"room"`
 	Offset string `json:"offset,omitempty"`
@@ -104,7 +104,7 @@ func (s *state) save(ctx *actors.Context) error {
 	return ctx.Storage().PutJSON(stateKey, s)
 }
 
-// touch notes that the stream is used, which prolongs its life if it has a TTL. It stores that only
+// touch records that the stream is used, which prolongs its life if it has a TTL. It stores that only
 // if a good part of the time has passed, because reading is frequent.
 func (s *state) touch(ctx *actors.Context) error {
 	if s.TTL == nil {

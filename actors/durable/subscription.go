@@ -1,7 +1,6 @@
 package durable
 
 import (
-	"encoding/json"
 	"net/http"
 	"time"
 
@@ -26,25 +25,25 @@ type subscription struct{ hooks *hooks }
 // What the room of a subscription stores, by key.
 const (
 	subscriptionKey = "subscription"
-	snapshotKey     = "snapshot" // what the webhook was told in the current wake
+	snapshotKey     = "snapshot" // what the webhook got in the current wake
 	linkPrefix      = "link/"    // and the path of a stream
-	duePrefix       = "due/"     // and the path of a stream with data that no worker has acknowledged
-	unwatchPrefix   = "unwatch/" // and record.Made of a subscription that was deleted; the value is its id
+	pendingPrefix   = "due/"     // and the path of a stream with data that no worker has acknowledged
+	unwatchPrefix   = "unwatch/" // and record.Instance of a subscription that was deleted; the value is its id
 	signingKey      = "signers"  // in signingRoom only
 )
 
 // record is what a subscription is and does, without its streams.
 type record struct {
-	ID      string `json:"id"`
-	Made    string `json:"made"`            // identifies it among all subscriptions that have had this id
-	Created string `json:"created"`         // as RFC 3339
-	Config  Config `json:"config"`          // without the streams, which links have
-	Hash    string `json:"hash"`            // of the whole configuration, as it was when the subscription was created
-	Change  int    `json:"change"`          // counts changes of the explicit streams: see Scope
-	Ready   bool   `json:"ready,omitempty"` // all streams know of it
-	Root    string `json:"root"`            // URL of all streams, as clients see it
-	Secret  []byte `json:"secret"`          // signs the tokens of wakes
-	Size    int    `json:"size"`            // of the links, as linkSize counts it
+	ID       string `json:"id"`
+	Instance string `json:"made"`            // identifies it among all subscriptions that have had this id
+	Created  string `json:"created"`         // as RFC 3339
+	Config   Config `json:"config"`          // without the streams, which links have
+	Hash     string `json:"hash"`            // of the whole configuration, as it was when the subscription was created
+	Change   int    `json:"change"`          // counts changes of the explicit streams: see Scope
+	Ready    bool   `json:"ready,omitempty"` // all streams know of it
+	Root     string `json:"root"`            // URL of all streams, as clients see it
+	Secret   []byte `json:"secret"`          // signs the tokens of wakes
+	Size     int    `json:"size"`            // of the links, as linkSize counts it
 
 	Generation int64  `json:"generation"`
 	Wake       string `json:"wake,omitempty"`      // id of the current wake; empty if there is none
@@ -56,12 +55,12 @@ type record struct {
 	Next       int64  `json:"next,omitempty"`      // when the webhook is tried again, in Unix milliseconds
 }
 
-func (s *record) push() bool { return s.Config.Webhook != nil }
+func (s *record) hasWebhook() bool { return s.Config.Webhook != nil }
 
 func (s *record) save(ctx *actors.Context) error { return ctx.Storage().PutJSON(subscriptionKey, s) }
 
 // load returns the room's subscription, or nil if there is none. A lease whose time is over has
-// ended, whether or not its alarm has rung.
+// ended, whether or not its alarm has fired.
 func (b subscription) load(ctx *actors.Context) (*record, error) {
 	s := new(record)
 	if found, err := ctx.Storage().GetJSON(subscriptionKey, s); err != nil || !found {
@@ -80,7 +79,7 @@ const (
 	AckPath      = "/ack"
 	ReleasePath  = "/release"
 
-	newsPath    = "/news"
+	notifyPath  = "/news"
 	linkPath    = "/link"
 	unlinkPath  = "/unlink"
 	linkedPath  = "/linked"
@@ -100,9 +99,9 @@ func (b subscription) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.
 	}
 	switch {
 	case r.Method == http.MethodPut:
-		return b.create(ctx, s, w, r)
-	case r.URL.Path == newsPath:
-		return b.hearNews(ctx, s, w, r)
+		return withJSON(r, func(q createRequest) error { return b.create(ctx, s, w, q) })
+	case r.URL.Path == notifyPath:
+		return withJSON(r, func(q notification) error { return b.answerNotification(ctx, s, w, q) })
 	case s == nil && r.Method == http.MethodDelete:
 		w.WriteHeader(http.StatusNoContent)
 		return nil
@@ -111,21 +110,17 @@ func (b subscription) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.
 	case r.Method == http.MethodGet && r.URL.Path == scopePath:
 		return s.answerScope(ctx, w)
 	case r.Method == http.MethodGet:
-		var key string
-		if err := json.NewDecoder(r.Body).Decode(&key); err != nil {
-			return err
-		}
-		return s.answer(ctx, w, http.StatusOK, key)
+		return withJSON(r, func(key string) error { return s.answer(ctx, w, http.StatusOK, key) })
 	case r.Method == http.MethodDelete:
 		return s.remove(ctx, w)
 	}
 	switch r.URL.Path {
 	case linkPath:
-		return s.link(ctx, w, r)
+		return withJSON(r, func(q []string) error { return s.link(ctx, w, q) })
 	case unlinkPath:
-		return s.unlink(ctx, w, r)
+		return withJSON(r, func(q string) error { return s.unlink(ctx, w, q) })
 	case linkedPath:
-		return b.linked(ctx, s, w, r)
+		return withJSON(r, func(q linkedStreams) error { return b.linked(ctx, s, w, q) })
 	case ClaimPath:
 		return b.claim(ctx, s, w, r)
 	case CallbackPath, AckPath, ReleasePath:

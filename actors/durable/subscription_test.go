@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -127,6 +128,7 @@ func TestPullWake(t *testing.T) {
 		s := subscribing(t, n)
 		s.want(http.StatusCreated, http.MethodPut, "wakes", nil, "Content-Type", "application/json")
 		s.append("jobs/old")
+		synctest.Wait() // until the directory has the stream; before that it would count as a new one
 		if got := s.subscribe("s", `{"type":"pull-wake","pattern":"**","streams":["later"],"wake_stream":"wakes","lease_ttl_ms":5000}`); got.paths() != "jobs/old later" {
 			t.Errorf("the subscription begins with the streams %q", got.paths())
 		}

@@ -23,35 +23,35 @@ import (
 //	webhook      request under way ⇄ waiting for the next try → accepted → ended
 //	pull-wake    announced in the wake stream → claimed → ended
 //
-// It ends when the worker has finished, or when its lease is over. If something is due then, the next
+// It ends when the worker has finished, or when its lease is over. If something is pending then, the next
 // wake begins, with a generation of its own: whoever still works for an older one is refused.
 
-// wake begins a wake if something is due and there is none.
+// wake begins a wake if something is pending and there is none.
 func (b subscription) wake(ctx *actors.Context, s *record) (begun bool, err error) {
 	if s.Wake != "" {
 		return false, nil
 	}
-	due, err := dueLinks(ctx)
-	if err != nil || len(due) == 0 {
+	pending, err := pendingLinks(ctx)
+	if err != nil || len(pending) == 0 {
 		return false, err
 	}
 	s.Generation, s.Wake, s.Tries = s.Generation+1, "w_"+rand.Text(), 1
 	if err := ctx.Broadcast("wake", struct{}{}); err != nil { // for workers that wait: see Manager.Claim
 		return false, err
 	}
-	if !s.push() {
+	if !s.hasWebhook() {
 		if err := ctx.Storage().Schedule(alarmAnnounce, time.Now(), 0); err != nil {
 			return false, err
 		}
 		return true, s.save(ctx)
 	}
-	if err := ctx.Storage().PutJSON(snapshotKey, due); err != nil {
+	if err := ctx.Storage().PutJSON(snapshotKey, pending); err != nil {
 		return false, err
 	}
 	return true, b.deliver(ctx, s)
 }
 
-// end ends the wake, and begins the next one if something is due.
+// end ends the wake, and begins the next one if something is pending.
 func (b subscription) end(ctx *actors.Context, s *record) (next bool, err error) {
 	s.Wake, s.Holder, s.Until, s.Delivered, s.Next = "", "", 0, false, 0
 	for _, alarm := range []string{alarmLease, alarmRetry, alarmAnnounce} {
@@ -77,21 +77,21 @@ func (s *record) lease(ctx *actors.Context) error {
 
 // expire ends a lease whose time is over.
 func (b subscription) expire(ctx *actors.Context, s *record) error {
-	if s.push() && !s.Delivered {
+	if s.hasWebhook() && !s.Delivered {
 		return b.failed(ctx, s, "the webhook did not answer within the lease")
 	}
 	_, err := b.end(ctx, s)
 	return err
 }
 
-// deliver sends the wake to the webhook, beside the room.
+// deliver sends the wake to the webhook, in the background.
 func (b subscription) deliver(ctx *actors.Context, s *record) error {
-	var due []streamInfo
-	if _, err := ctx.Storage().GetJSON(snapshotKey, &due); err != nil {
+	var pending []streamInfo
+	if _, err := ctx.Storage().GetJSON(snapshotKey, &pending); err != nil {
 		return err
 	}
 	body, err := json.Marshal(map[string]any{
-		"subscription_id": s.ID, "wake_id": s.Wake, "generation": s.Generation, "streams": due,
+		"subscription_id": s.ID, "wake_id": s.Wake, "generation": s.Generation, "streams": pending,
 		"callback_url": s.url(CallbackPath), "callback_token": s.token(),
 	})
 	if err != nil {
@@ -131,7 +131,7 @@ func (b subscription) ResumeWork(ctx *actors.Context, name string) error {
 	return b.deliver(ctx, s)
 }
 
-// delivered notes the answer of a webhook to a request.
+// delivered records the answer of a webhook to a request.
 func (b subscription) delivered(ctx *actors.Context, name string, done bool, failure error) error {
 	s, err := b.load(ctx)
 	if err != nil || s == nil || s.workName() != name {
@@ -149,11 +149,11 @@ func (b subscription) delivered(ctx *actors.Context, name string, done bool, fai
 	if !done {
 		return s.save(ctx)
 	}
-	var due []streamInfo
-	if _, err := ctx.Storage().GetJSON(snapshotKey, &due); err != nil {
+	var pending []streamInfo
+	if _, err := ctx.Storage().GetJSON(snapshotKey, &pending); err != nil {
 		return err
 	}
-	for _, i := range due {
+	for _, i := range pending {
 		if err := ack(ctx, i.Path, i.Tail); err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (b subscription) delivered(ctx *actors.Context, name string, done bool, fai
 	return err
 }
 
-// accept notes that the webhook has got the wake.
+// accept records that the webhook has got the wake.
 func (s *record) accept(ctx *actors.Context) error {
 	s.Delivered, s.Failures, s.Next = true, 0, 0
 	return ctx.Storage().Unschedule(alarmRetry)
@@ -197,12 +197,12 @@ const announceAgain = 10 * time.Second
 // announce appends the wake to the wake stream. As a producer whose epoch is the generation, it may do so
 // several times, and the stream has the event once.
 func (b subscription) announce(ctx *actors.Context, s *record) error {
-	due, err := dueLinks(ctx)
-	if err != nil || len(due) == 0 || s.Wake == "" || s.Holder != "" {
+	pending, err := pendingLinks(ctx)
+	if err != nil || len(pending) == 0 || s.Wake == "" || s.Holder != "" {
 		return err
 	}
 	event, err := json.Marshal(map[string]any{
-		"type": "wake", "subscription_id": s.ID, "stream": due[0].Path, "generation": s.Generation, "ts": time.Now().UnixMilli(),
+		"type": "wake", "subscription_id": s.ID, "stream": pending[0].Path, "generation": s.Generation, "ts": time.Now().UnixMilli(),
 	})
 	if err != nil {
 		return err
@@ -212,7 +212,7 @@ func (b subscription) announce(ctx *actors.Context, s *record) error {
 		return err
 	}
 	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set(headerProducer, "subscription "+s.Made)
+	r.Header.Set(headerProducer, "subscription "+s.Instance)
 	r.Header.Set(headerProducerEpoch, strconv.FormatInt(s.Generation, 10))
 	r.Header.Set(headerProducerSeq, "0")
 	if err := ctx.Storage().Schedule(alarmAnnounce, time.Now().Add(announceAgain), 0); err != nil {
@@ -230,7 +230,7 @@ func (b subscription) announce(ctx *actors.Context, s *record) error {
 	})
 }
 
-// announced notes whether the wake stream has the event.
+// announced records whether the wake stream has the event.
 func (b subscription) announced(ctx *actors.Context, wake string, failure error) error {
 	s, err := b.load(ctx)
 	if err != nil || s == nil || s.Wake != wake {

@@ -23,7 +23,7 @@ func (b subscription) claim(ctx *actors.Context, s *record, w http.ResponseWrite
 	var q struct{ Worker string }
 	err := json.NewDecoder(r.Body).Decode(&q)
 	switch {
-	case s.push():
+	case s.hasWebhook():
 		return fail(w, http.StatusBadRequest, "INVALID_REQUEST", "Only a subscription of type pull-wake can be claimed.")
 	case err != nil || q.Worker == "" || len(q.Worker) > maxID:
 		return fail(w, http.StatusBadRequest, "INVALID_REQUEST", `The body has to be {"worker":"NAME"}, with a name of at most %d bytes.`, maxID)
@@ -41,12 +41,12 @@ func (b subscription) claim(ctx *actors.Context, s *record, w http.ResponseWrite
 	if err := s.save(ctx); err != nil {
 		return err
 	}
-	due, err := dueLinks(ctx)
+	pending, err := pendingLinks(ctx)
 	if err != nil {
 		return err
 	}
 	return answerJSON(w, http.StatusOK, map[string]any{
-		"wake_id": s.Wake, "generation": s.Generation, "token": s.token(), "streams": due, "lease_ttl_ms": s.Config.Lease,
+		"wake_id": s.Wake, "generation": s.Generation, "token": s.token(), "streams": pending, "lease_ttl_ms": s.Config.Lease,
 	})
 }
 
@@ -67,7 +67,7 @@ func (b subscription) report(ctx *actors.Context, s *record, w http.ResponseWrit
 	err := json.NewDecoder(r.Body).Decode(&q)
 	generation, valid := s.generationOf(r.Header.Get("Authorization"))
 	switch {
-	case s.push() != (r.URL.Path == CallbackPath):
+	case s.hasWebhook() != (r.URL.Path == CallbackPath):
 		return fail(w, http.StatusBadRequest, "INVALID_REQUEST", "The type of this subscription is %s.", s.Config.Type)
 	case !valid:
 		return fail(w, http.StatusUnauthorized, "TOKEN_INVALID", "The header Authorization has to be Bearer and the token of a wake of this subscription.")
@@ -116,7 +116,7 @@ func (b subscription) report(ctx *actors.Context, s *record, w http.ResponseWrit
 	return answerJSON(w, http.StatusOK, map[string]any{"ok": true, "next_wake": next})
 }
 
-// ack notes that a worker has dealt with everything before an offset.
+// ack records that a worker has dealt with everything before an offset.
 func ack(ctx *actors.Context, path, offset string) error {
 	l, known, err := getLink(ctx, path)
 	if err != nil || !known || offset <= l.Acked {

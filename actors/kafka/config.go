@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -81,11 +82,11 @@ func (c Config) Validate() error {
 	check(c.Logger != nil, "Logger is required")
 	switch c.SASL.Mechanism {
 	case "":
-		check(c.SASL == SASL{}, "SASL wants a Mechanism")
+		check(c.SASL == SASL{}, "SASL needs a Mechanism")
 	case MechanismPlain, MechanismScramSHA256, MechanismScramSHA512:
-		check(c.SASL.User != "" && c.SASL.Password != "", "SASL wants User and Password")
+		check(c.SASL.User != "" && c.SASL.Password != "", "SASL needs User and Password")
 	default:
-		check(false, "SASL mechanism %q is none of %s, %s, %s", c.SASL.Mechanism, MechanismPlain, MechanismScramSHA256, MechanismScramSHA512)
+		check(false, "SASL mechanism %q is not one of %s, %s, %s", c.SASL.Mechanism, MechanismPlain, MechanismScramSHA256, MechanismScramSHA512)
 	}
 	return errors.Join(errs...)
 }
@@ -104,10 +105,10 @@ const maxTopicLen = 249
 
 // checkTopic returns an error if brokers do not accept the name for a topic.
 func checkTopic(field, name string) error {
-	strange := func(r rune) bool {
+	invalid := func(r rune) bool {
 		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("._-", r))
 	}
-	if name == "" || len(name) > maxTopicLen || name == "." || name == ".." || strings.ContainsFunc(name, strange) {
+	if name == "" || len(name) > maxTopicLen || name == "." || name == ".." || strings.ContainsFunc(name, invalid) {
 		return fmt.Errorf("kafka: %s %q is not 1 to %d of A-Z a-z 0-9 . _ -", field, name, maxTopicLen)
 	}
 	return nil
@@ -116,13 +117,9 @@ func checkTopic(field, name string) error {
 // ClientOptions returns the options of a client for these brokers. Programs can use them to read or
 // write topics of their own. The configuration must be valid.
 func (c Config) ClientOptions() []kgo.Opt {
-	id := c.ClientID
-	if id == "" {
-		id = "parlor"
-	}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.Brokers...),
-		kgo.ClientID(id),
+		kgo.ClientID(cmp.Or(c.ClientID, "parlor")),
 		kgo.DialTimeout(dialTimeout),
 		// Brokers may create missing topics, if their configuration allows it.
 		kgo.AllowAutoTopicCreation(),
@@ -143,18 +140,17 @@ func (c Config) ClientOptions() []kgo.Opt {
 	return opts
 }
 
-func (c Config) probe() time.Duration {
-	if c.Probe == 0 {
-		return DefaultProbe
-	}
-	return c.Probe
-}
-
 // DefaultGroup is the consumer group if ConsumerConfig.Group is empty.
 const DefaultGroup = "parlor"
 
-// DefaultPatience is the timeout of one attempt to publish if ConsumerConfig.Patience is 0.
-const DefaultPatience = 10 * time.Second
+// DefaultPublishTimeout is the timeout of one attempt to publish if
+// ConsumerConfig.PublishTimeout is 0.
+const DefaultPublishTimeout = 10 * time.Second
+
+// DefaultPatience is an earlier name of DefaultPublishTimeout.
+//
+// Deprecated: use [DefaultPublishTimeout].
+const DefaultPatience = DefaultPublishTimeout
 
 // ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
@@ -167,33 +163,26 @@ type ConsumerConfig struct {
 	// goroutines, and has to return soon after its context has ended.
 	Publish func(context.Context, actors.Publication) (actors.Receipt, error)
 
-	Patience time.Duration // timeout of one call of Publish; 0: DefaultPatience
+	PublishTimeout time.Duration // timeout of one call of Publish; 0: DefaultPublishTimeout
+	// Patience is an earlier name of PublishTimeout. It is used if that is 0.
+	//
+	// Deprecated: use PublishTimeout.
+	Patience time.Duration
 }
 
 // Validate returns all mistakes in the configuration, joined, or nil.
 func (c ConsumerConfig) Validate() error {
 	errs := []error{c.Config.Validate(), checkTopic("Topic", c.Topic)}
 	if c.Produced != "" && c.Produced == c.Topic {
-		errs = append(errs, errors.New("kafka: what is produced to a topic must not be consumed from it: it would go round for ever"))
+		errs = append(errs, errors.New("kafka: the consumer must not read the topic that the producer writes: messages would loop for ever"))
 	}
 	if c.Publish == nil {
 		errs = append(errs, errors.New("kafka: Publish is required"))
 	}
-	if c.Patience < 0 {
-		errs = append(errs, errors.New("kafka: Patience must not be negative"))
+	if cmp.Or(c.PublishTimeout, c.Patience) < 0 {
+		errs = append(errs, errors.New("kafka: PublishTimeout must not be negative"))
 	}
 	return errors.Join(errs...)
-}
-
-// withDefaults returns the configuration with the defaults of settings that are not set.
-func (c ConsumerConfig) withDefaults() ConsumerConfig {
-	if c.Group == "" {
-		c.Group = DefaultGroup
-	}
-	if c.Patience == 0 {
-		c.Patience = DefaultPatience
-	}
-	return c
 }
 
 // Defaults of ProducerConfig.
@@ -220,20 +209,6 @@ func (c ProducerConfig) Validate() error {
 		errs = append(errs, errors.New("kafka: Delivery, BufferRecords and BufferBytes must not be negative"))
 	}
 	return errors.Join(errs...)
-}
-
-// withDefaults returns the configuration with the defaults of settings that are not set.
-func (c ProducerConfig) withDefaults() ProducerConfig {
-	if c.Delivery == 0 {
-		c.Delivery = DefaultDelivery
-	}
-	if c.BufferRecords == 0 {
-		c.BufferRecords = DefaultBufferRecords
-	}
-	if c.BufferBytes == 0 {
-		c.BufferBytes = DefaultBufferBytes
-	}
-	return c
 }
 
 // TLSFiles returns the configuration for connecting to brokers over TLS, from PEM files. The

@@ -22,9 +22,9 @@ func TestConfigValidate(t *testing.T) {
 		`"broker:65536" is not`:   func(c *kafka.Config) { c.Brokers = []string{"broker:65536"} },
 		"Logger is required":      func(c *kafka.Config) { c.Logger = nil },
 		"Probe must not":          func(c *kafka.Config) { c.Probe = -1 },
-		"SASL wants a Mechanism":  func(c *kafka.Config) { c.SASL = kafka.SASL{User: "alice"} },
-		`"PLAIN" is none`:         func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: "PLAIN", User: "a", Password: "b"} },
-		"SASL wants User and Pas": func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: kafka.MechanismPlain, User: "a"} },
+		"SASL needs a Mechanism":  func(c *kafka.Config) { c.SASL = kafka.SASL{User: "alice"} },
+		`"PLAIN" is not one`:         func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: "PLAIN", User: "a", Password: "b"} },
+		"SASL needs User and Pas": func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: kafka.MechanismPlain, User: "a"} },
 	} {
 		bad := good
 		spoil(&bad)
@@ -55,9 +55,9 @@ func TestTopicsValidate(t *testing.T) {
 		}
 	}
 	for complaint, c := range map[string]kafka.ConsumerConfig{
-		"round for ever":      {Config: cfg, Topic: "x", Produced: "x", Publish: publish},
-		"Publish is required": {Config: cfg, Topic: "x"},
-		"Patience must not":   {Config: cfg, Topic: "x", Publish: publish, Patience: -1},
+		"loop for ever":           {Config: cfg, Topic: "x", Produced: "x", Publish: publish},
+		"Publish is required":     {Config: cfg, Topic: "x"},
+		"PublishTimeout must not": {Config: cfg, Topic: "x", Publish: publish, PublishTimeout: -1},
 	} {
 		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), complaint) {
 			t.Errorf("want %q: %v", complaint, err)

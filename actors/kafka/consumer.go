@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,16 +56,16 @@ const fetchPause = 500 * time.Millisecond
 // created again, the group begins with the oldest record of the new topic.
 type Consumer struct {
 	// Static after OpenConsumer.
-	cfg     ConsumerConfig
-	log     *slog.Logger
-	client  *kgo.Client
-	pulse   *Pulse
-	metrics *consumerMetrics
-	places  chan struct{} // has one element for each call of Publish
-	stop    context.CancelFunc
-	abandon context.CancelFunc // cancels all requests of the client
-	poller  sync.WaitGroup
-	outage  *outage // logs when publishing fails
+	cfg          ConsumerConfig
+	log          *slog.Logger
+	client       *kgo.Client
+	pulse        *Pulse
+	metrics      *consumerMetrics
+	slots        chan struct{} // has one element for each call of Publish
+	stop         context.CancelFunc
+	cancelClient context.CancelFunc // cancels all requests of the client
+	poller       sync.WaitGroup
+	outage       *outage // logs when publishing fails
 
 	mu      sync.Mutex
 	batches map[partition]*batch // guarded by mu; those in progress
@@ -81,22 +82,23 @@ func OpenConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg = cfg.withDefaults()
+	cfg.Group = cmp.Or(cfg.Group, DefaultGroup)
+	cfg.PublishTimeout = cmp.Or(cfg.PublishTimeout, cfg.Patience, DefaultPublishTimeout)
 	c := &Consumer{
 		cfg: cfg, log: cfg.Logger.With("component", "kafka", "topic", cfg.Topic, "group", cfg.Group),
-		places: make(chan struct{}, maxPublishing), batches: make(map[partition]*batch),
+		slots: make(chan struct{}, maxPublishing), batches: make(map[partition]*batch),
 	}
 	c.outage = &outage{log: c.log, what: "records wait for their rooms"}
-	life, abandon := context.WithCancel(context.Background())
-	c.abandon = abandon
+	clientCtx, cancelClient := context.WithCancel(context.Background())
+	c.cancelClient = cancelClient
 	var err error
-	if c.client, err = kgo.NewClient(append(c.options(), kgo.WithContext(life))...); err != nil {
-		abandon()
+	if c.client, err = kgo.NewClient(append(c.options(), kgo.WithContext(clientCtx))...); err != nil {
+		cancelClient()
 		return nil, fmt.Errorf("kafka: %w", err)
 	}
-	c.pulse = OpenPulse(c.client, cfg.probe(), c.log)
+	c.pulse = OpenPulse(c.client, cmp.Or(cfg.Probe, DefaultProbe), c.log)
 	if c.metrics, err = newConsumerMetrics(cfg.Registerer, c); err != nil {
-		abandon()
+		cancelClient()
 		c.client.Close()
 		c.pulse.Close()
 		return nil, fmt.Errorf("kafka: %w", err)
@@ -143,7 +145,7 @@ func (c *Consumer) poll(ctx context.Context) {
 			return
 		}
 		err := fetchError(fetches)
-		failing.note(err)
+		failing.record(err)
 		fetches.EachTopic(func(t kgo.FetchTopic) {
 			t.EachPartition(func(p kgo.FetchPartition) {
 				if len(p.Records) > 0 {
@@ -153,7 +155,7 @@ func (c *Consumer) poll(ctx context.Context) {
 		})
 		c.client.AllowRebalance()
 		if errors.Is(err, kerr.UnknownTopicID) {
-			c.renew()
+			c.switchTopic()
 		}
 		if err != nil && fetches.NumRecords() == 0 && wait(ctx, fetchPause) != nil {
 			return
@@ -161,12 +163,12 @@ func (c *Consumer) poll(ctx context.Context) {
 	}
 }
 
-// renew continues with a new topic, after the old one was deleted and one with the same name was
+// switchTopic continues with a new topic, after the old one was deleted and one with the same name was
 // created. The client does not do this by itself. Records of the old topic that are not published
 // yet are lost.
-func (c *Consumer) renew() {
-	c.log.Warn("the topic is not the one that it was: records are read from the one of its name")
-	end(c.underWay())
+func (c *Consumer) switchTopic() {
+	c.log.Warn("the topic was deleted and created again: records are read from the new one")
+	end(c.activeBatches())
 	c.client.PurgeTopicsFromConsuming(c.cfg.Topic)
 	c.client.AddConsumeTopics(c.cfg.Topic)
 }
@@ -211,8 +213,8 @@ func (c *Consumer) release(_ context.Context, _ *kgo.Client, gone map[string][]i
 	end(leaving)
 }
 
-// underWay returns the batches that are in progress.
-func (c *Consumer) underWay() []*batch {
+// activeBatches returns the batches that are in progress.
+func (c *Consumer) activeBatches() []*batch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Collect(maps.Values(c.batches))
@@ -233,13 +235,13 @@ func end(batches []*batch) {
 // consumer is gone. Records whose offsets were not committed are read again later. Close must be
 // called only once.
 func (c *Consumer) Close(ctx context.Context) error {
-	defer c.abandon()
+	defer c.cancelClient()
 	// While the client joins the group, it waits for the answer of the brokers, however long that
 	// takes. All calls below would wait, too, if ctx did not end this.
-	defer context.AfterFunc(ctx, c.abandon)()
+	defer context.AfterFunc(ctx, c.cancelClient)()
 	c.stop()
 	c.poller.Wait()
-	end(c.underWay())
+	end(c.activeBatches())
 	left := c.client.LeaveGroupContext(ctx)
 	c.client.CloseAllowingRebalance()
 	c.pulse.Close()
@@ -248,7 +250,7 @@ func (c *Consumer) Close(ctx context.Context) error {
 		return fmt.Errorf("kafka: leave group: %w", context.Cause(ctx))
 	}
 	if left != nil { // the group notices it by itself
-		c.log.Warn("the group was not left in good order", "err", left)
+		c.log.Warn("can't leave the consumer group", "err", left)
 	}
 	return nil
 }
@@ -270,8 +272,7 @@ type batch struct {
 	cancel   context.CancelFunc
 	ended    chan struct{} // closed when the batch has ended
 
-	mu   sync.Mutex
-	done []bool // guarded by mu; done[i] means that records[i] was accepted or skipped
+	done []bool // done[i] means that records[i] was accepted or skipped; only the goroutine of its room writes it
 }
 
 func newBatch(ctx context.Context, c *Consumer, source string, records []*kgo.Record) *batch {
@@ -285,8 +286,8 @@ func newBatch(ctx context.Context, c *Consumer, source string, records []*kgo.Re
 func (b *batch) run() {
 	defer b.cancel()
 	var work sync.WaitGroup
-	for _, places := range b.byRoom() {
-		work.Go(func() { b.publish(places) })
+	for _, indexes := range b.byRoom() {
+		work.Go(func() { b.publish(indexes) })
 	}
 	work.Wait()
 	b.commit()
@@ -296,21 +297,19 @@ func (b *batch) run() {
 func (b *batch) byRoom() map[string][]int {
 	rooms := make(map[string][]int)
 	for i, r := range b.records {
-		room, _ := placeOf(r)
+		room, _ := roomAndEvent(r)
 		rooms[room] = append(rooms[room], i)
 	}
 	return rooms
 }
 
 // publish publishes the records of one room, one after the other.
-func (b *batch) publish(places []int) {
-	for _, i := range places {
-		if err := b.consumer.take(b.ctx, b.source, b.records[i]); err != nil {
+func (b *batch) publish(indexes []int) {
+	for _, i := range indexes {
+		if err := b.consumer.consume(b.ctx, b.source, b.records[i]); err != nil {
 			return // the batch ends
 		}
-		b.mu.Lock()
 		b.done[i] = true
-		b.mu.Unlock()
 	}
 }
 
@@ -328,25 +327,25 @@ func (b *batch) commit() {
 	defer cancel()
 	if err := b.consumer.client.CommitRecords(ctx, b.records[n-1]); err != nil {
 		b.consumer.metrics.uncommitted.Inc()
-		b.consumer.log.Warn("offset not committed: records may be read again, and are recognised by their places",
+		b.consumer.log.Warn("offset not committed: records may be read again, but are not published twice",
 			"partition", b.records[0].Partition, "err", err)
 	}
 }
 
 const (
-	firstPause  = 100 * time.Millisecond // between the first two attempts to publish
-	longPause   = 5 * time.Second        // the longest pause between two attempts
-	maxFailures = 5                      // attempts that may fail in the code of the room
+	firstPause   = 100 * time.Millisecond // between the first two attempts to publish
+	longestPause = 5 * time.Second        // the longest pause between two attempts
+	maxFailures  = 5                      // attempts that may fail in the code of the room
 )
 
-// take publishes one record of a source, with as many attempts as it needs. It skips the record if
+// consume publishes one record of a source, with as many attempts as it needs. It skips the record if
 // it can never be published. If ctx ends before, take returns the error of ctx.
-func (c *Consumer) take(ctx context.Context, source string, r *kgo.Record) error {
+func (c *Consumer) consume(ctx context.Context, source string, r *kgo.Record) error {
 	p, err := publicationOf(source, r)
 	failures := 0
-	for pause := firstPause; err == nil; pause = min(2*pause, longPause) {
+	for pause := firstPause; err == nil; pause = min(2*pause, longestPause) {
 		if err = c.publish(ctx, p); err == nil {
-			c.outage.note(nil)
+			c.outage.record(nil)
 			c.metrics.consumed.Inc()
 			return nil
 		}
@@ -356,18 +355,19 @@ func (c *Consumer) take(ctx context.Context, source string, r *kgo.Record) error
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if why := poisonIn(err, failures); why != "" {
+		if why := poisonOf(err, failures); why != "" {
 			err = why
 			break
 		}
-		c.outage.note(err)
+		c.outage.record(err)
 		c.metrics.retried.Inc()
 		if err = wait(ctx, pause); err != nil {
 			return err
 		}
 	}
-	c.metrics.skipped.WithLabelValues(string(reasonOf(err))).Inc()
-	c.log.Warn("a record is passed over", "partition", r.Partition, "offset", r.Offset, "reason", reasonOf(err))
+	reason, _ := errors.AsType[poison](err)
+	c.metrics.skipped.WithLabelValues(string(reason)).Inc()
+	c.log.Warn("a record is skipped", "partition", r.Partition, "offset", r.Offset, "reason", reason)
 	return nil
 }
 
@@ -375,12 +375,12 @@ func (c *Consumer) take(ctx context.Context, source string, r *kgo.Record) error
 // progress.
 func (c *Consumer) publish(ctx context.Context, p actors.Publication) error {
 	select {
-	case c.places <- struct{}{}:
+	case c.slots <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { <-c.places }()
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Patience)
+	defer func() { <-c.slots }()
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.PublishTimeout)
 	defer cancel()
 	receipt, err := c.cfg.Publish(ctx, p)
 	if receipt.Duplicate {
@@ -389,9 +389,9 @@ func (c *Consumer) publish(ctx context.Context, p actors.Publication) error {
 	return err
 }
 
-// poisonIn returns why a record can never be published, or "" if another attempt may succeed.
+// poisonOf returns why a record can never be published, or "" if another attempt may succeed.
 // Failures is how many attempts have failed in the code of the room.
-func poisonIn(err error, failures int) poison {
+func poisonOf(err error, failures int) poison {
 	var no *actors.Refusal
 	switch {
 	case errors.As(err, &no), errors.Is(err, actors.ErrBadRoom), errors.Is(err, actors.ErrTorn),
@@ -403,22 +403,13 @@ func poisonIn(err error, failures int) poison {
 	return ""
 }
 
-// reasonOf returns the poison in err.
-func reasonOf(err error) poison {
-	var why poison
-	errors.As(err, &why)
-	return why
-}
-
 // wait waits for a random time that is about as long as given. If ctx ends before, wait returns the
 // error of ctx.
 func wait(ctx context.Context, about time.Duration) error {
-	timer := time.NewTimer(about/2 + rand.N(about))
-	defer timer.Stop()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-timer.C:
+	case <-time.After(about/2 + rand.N(about)):
 		return nil
 	}
 }

@@ -24,11 +24,11 @@ func newProducerMetrics(r prometheus.Registerer, p *Producer) (*producerMetrics,
 		set:      set,
 		produced: set.Counter("produced_total", "Messages delivered to Kafka."),
 		oversize: set.Counter("oversize_total", "Messages delivered to Kafka without their value, because they are too large for the topic."),
-		busy:     set.Counter("busy_total", "Deliveries to Kafka that were put off, as too much was under way."),
+		busy:     set.Counter("busy_total", "Deliveries to Kafka that had to wait because the buffer was full."),
 		failed:   set.CounterVec("failed_total", "Deliveries to Kafka that failed, to be repeated by their rooms, by reason.", "reason"),
 	}
-	set.Gauge("buffered", "Messages on their way to Kafka.", func() float64 { n, _ := p.held(); return float64(n) })
-	set.Gauge("buffered_bytes", "Bytes on their way to Kafka.", func() float64 { _, n := p.held(); return float64(n) })
+	set.Gauge("buffered", "Messages on their way to Kafka.", func() float64 { n, _ := p.buffered(); return float64(n) })
+	set.Gauge("buffered_bytes", "Bytes on their way to Kafka.", func() float64 { _, n := p.buffered(); return float64(n) })
 	set.Flag("connected", "1 while brokers answer the producer, else 0.", p.pulse.Connected)
 	return m, set.Register(r)
 }
@@ -70,8 +70,8 @@ func newConsumerMetrics(r prometheus.Registerer, c *Consumer) (*consumerMetrics,
 	m := &consumerMetrics{
 		set:         set,
 		consumed:    set.Counter("consumed_total", "Records from Kafka whose messages were accepted."),
-		repeated:    set.Counter("repeated_total", "Records from Kafka among them that their rooms had taken in before."),
-		retried:     set.Counter("consume_retried_total", "Attempts to publish a record from Kafka that were put off."),
+		repeated:    set.Counter("repeated_total", "Consumed records from Kafka that their rooms had accepted before."),
+		retried:     set.Counter("consume_retried_total", "Attempts to publish a record from Kafka that failed and are repeated."),
 		uncommitted: set.Counter("uncommitted_total", "Commits of offsets that failed."),
 		skipped:     set.CounterVec("skipped_total", "Records from Kafka that can't be published, by reason.", "reason"),
 	}

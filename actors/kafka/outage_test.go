@@ -22,20 +22,20 @@ func TestOutage(t *testing.T) {
 				t.Errorf("%s:\n%s", what, log.String())
 			}
 		}
-		o.note(nil)
+		o.record(nil)
 		says("nothing failed", 0, 0)
 		for range 50 {
-			o.note(errors.New("boom"))
-			o.note(nil)
-			time.Sleep(calm / 2)
+			o.record(errors.New("boom"))
+			o.record(nil)
+			time.Sleep(recoveryTime / 2)
 		}
-		o.note(nil)
+		o.record(nil)
 		says("some fail", 1, 0)
-		time.Sleep(calm / 2)
-		o.note(nil)
-		o.note(nil)
+		time.Sleep(recoveryTime / 2)
+		o.record(nil)
+		o.record(nil)
 		says("none fails any more", 1, 1)
-		o.note(errors.New("boom"))
+		o.record(errors.New("boom"))
 		says("another one", 2, 1)
 	})
 }

@@ -151,7 +151,7 @@ func TestCloseWhileUnavailable(t *testing.T) {
 	wantNumbered(t, system, 6, "up")
 	began := time.Now()
 	closed(t, c)
-	if took := time.Since(began); took > kafka.DefaultPatience {
+	if took := time.Since(began); took > kafka.DefaultPublishTimeout {
 		t.Errorf("Close took %v", took)
 	}
 	again := consume(t, cfg, system.Publish)

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 var (
 	// ErrUnsettled means that the result of the previous delivery of this room is not known yet.
 	// Nothing was sent, because the messages could get into the wrong order.
-	ErrUnsettled = errors.New("kafka: the room's delivery before is not settled")
+	ErrUnsettled = errors.New("kafka: the room's previous delivery has not ended")
 	// ErrTimeout means that no broker has confirmed the messages in time. They may have been
 	// written.
 	ErrTimeout = errors.New("kafka: the messages were not confirmed in time")
@@ -69,7 +70,9 @@ func OpenProducer(cfg ProducerConfig) (*Producer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg = cfg.withDefaults()
+	cfg.Delivery = cmp.Or(cfg.Delivery, DefaultDelivery)
+	cfg.BufferRecords = cmp.Or(cfg.BufferRecords, DefaultBufferRecords)
+	cfg.BufferBytes = cmp.Or(cfg.BufferBytes, DefaultBufferBytes)
 	opts := append(cfg.ClientOptions(),
 		kgo.DefaultProduceTopic(cfg.Topic),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
@@ -95,9 +98,9 @@ func OpenProducer(cfg ProducerConfig) (*Producer, error) {
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.oneByOne = &oneByOne{producer: p, writer: single}
 	p.outage = &outage{log: p.log, what: "messages are not delivered"}
-	p.pulse = OpenPulse(together, cfg.probe(), p.log)
+	p.pulse = OpenPulse(together, cmp.Or(cfg.Probe, DefaultProbe), p.log)
 	if p.metrics, err = newProducerMetrics(cfg.Registerer, p); err != nil {
-		p.shut()
+		p.closeClients()
 		return nil, fmt.Errorf("kafka: %w", err)
 	}
 	return p, nil
@@ -119,26 +122,26 @@ func (p *Producer) Deliver(room persistence.RoomKey, messages []persistence.Reco
 	client := p.writer.get()
 	for i := range messages {
 		client.TryProduce(d.ctx, newRecord(room, &messages[i]), func(_ *kgo.Record, err error) {
-			if d.settle(err) {
-				p.conclude(d, client)
+			if d.addResult(err) {
+				p.afterResults(d, client)
 			}
 		})
 	}
-	if d.settle(nil) {
-		go p.conclude(d, client)
+	if d.addResult(nil) {
+		go p.afterResults(d, client)
 	}
 }
 
 // admit begins a delivery if the limits allow all of it.
 func (p *Producer) admit(room persistence.RoomKey, messages []persistence.Record, done func(error)) (*delivery, error) {
-	bytes := weight(room, messages)
+	bytes := sizeOf(room, messages)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, unsettled := p.rooms[room]
+	_, inProgress := p.rooms[room]
 	switch {
 	case p.closed:
 		return nil, ErrClosed
-	case unsettled:
+	case inProgress:
 		return nil, ErrUnsettled
 	case p.records+len(messages) > p.cfg.BufferRecords, p.bytes+bytes > p.cfg.BufferBytes:
 		return nil, actors.ErrSinkBusy
@@ -147,22 +150,21 @@ func (p *Producer) admit(room persistence.RoomKey, messages []persistence.Record
 	p.records += len(messages)
 	p.bytes += bytes
 	p.pending.Add(1)
-	d := newDelivery(p, room, messages, bytes, done)
-	return d, nil
+	return newDelivery(p, room, messages, bytes, done), nil
 }
 
-// conclude is called when a client has returned a result for each record of a delivery. It ends the
+// afterResults is called when a client has returned a result for each record of a delivery. It ends the
 // delivery, or lets oneByOne send it again.
-func (p *Producer) conclude(d *delivery, client *kgo.Client) {
-	switch err := d.verdict(); {
+func (p *Producer) afterResults(d *delivery, client *kgo.Client) {
+	switch err := d.firstError(); {
 	case errors.Is(err, kerr.MessageTooLarge):
 		// The batch was too large. It may contain several records, also of other rooms.
 		p.oneByOne.add(d)
-	case hopeless(err):
+	case isFatal(err):
 		go func() {
 			ctx, cancel := context.WithDeadline(p.ctx, d.deadline)
 			defer cancel()
-			p.writer.heal(ctx, client, err)
+			p.writer.replaceIfBroken(ctx, client, err)
 			p.finish(d, err)
 		}()
 	default:
@@ -178,12 +180,12 @@ func (p *Producer) finish(d *delivery, err error) {
 	p.records -= len(d.messages)
 	p.bytes -= d.bytes
 	p.mu.Unlock()
-	d.tell(err)
+	d.report(err)
 	p.pending.Done()
 }
 
-// held returns how many messages are in progress, and their size.
-func (p *Producer) held() (records, bytes int) {
+// buffered returns how many messages are in progress, and their size.
+func (p *Producer) buffered() (records, bytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.records, p.bytes
@@ -195,25 +197,25 @@ func (p *Producer) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
-	settled := make(chan struct{})
+	ended := make(chan struct{})
 	go func() {
-		defer close(settled)
+		defer close(ended)
 		p.pending.Wait()
 	}()
 	var err error
 	select {
-	case <-settled:
+	case <-ended:
 	case <-ctx.Done():
 		err = fmt.Errorf("kafka: flush: %w", context.Cause(ctx))
 	}
-	p.shut()
-	<-settled
+	p.closeClients()
+	<-ended
 	p.metrics.set.Unregister()
 	return err
 }
 
-// shut cancels the deliveries in progress, and closes everything that OpenProducer has opened.
-func (p *Producer) shut() {
+// closeClients cancels the deliveries in progress, and closes everything that OpenProducer has opened.
+func (p *Producer) closeClients() {
 	p.stop()
 	p.writer.close()
 	p.oneByOne.writer.close()
@@ -251,14 +253,14 @@ func newDelivery(p *Producer, room persistence.RoomKey, messages []persistence.R
 // expire reports the timeout to the room and cancels the records. The delivery counts towards the
 // limits until each record has a result.
 func (d *delivery) expire() {
-	d.tell(ErrTimeout) // first, or the records' own error could be reported: that they were cancelled
+	d.report(ErrTimeout) // first, or the records' own error could be reported: that they were cancelled
 	d.cancel()
 }
 
-// settle takes the result of one record, and reports whether it was the last one. If a record has
+// addResult takes the result of one record, and reports whether it was the last one. If a record has
 // failed, the others must not be written without it, so they are cancelled if that is still
 // possible.
-func (d *delivery) settle(err error) (last bool) {
+func (d *delivery) addResult(err error) (last bool) {
 	if err != nil {
 		d.cancel()
 	}
@@ -271,15 +273,15 @@ func (d *delivery) settle(err error) (last bool) {
 	return d.left == 0
 }
 
-// verdict returns the first error of a record, or nil.
-func (d *delivery) verdict() error {
+// firstError returns the first error of a record, or nil.
+func (d *delivery) firstError() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.err
 }
 
-// tell calls done, unless it was called before.
-func (d *delivery) tell(err error) {
+// report calls done, unless it was called before.
+func (d *delivery) report(err error) {
 	d.mu.Lock()
 	done := d.done
 	d.done = nil
@@ -290,7 +292,7 @@ func (d *delivery) tell(err error) {
 	d.timer.Stop()
 	// If the Producer is being closed, the error says nothing about the brokers.
 	if d.producer.ctx.Err() == nil {
-		d.producer.outage.note(err)
+		d.producer.outage.record(err)
 	}
 	if err != nil {
 		d.producer.metrics.fail(err)
@@ -367,8 +369,8 @@ func (s *oneByOne) send(ctx context.Context, room persistence.RoomKey, m *persis
 func (s *oneByOne) write(ctx context.Context, r *kgo.Record) error {
 	client := s.writer.get()
 	err := client.ProduceSync(ctx, r).FirstErr()
-	if hopeless(err) {
-		s.writer.heal(ctx, client, err)
+	if isFatal(err) {
+		s.writer.replaceIfBroken(ctx, client, err)
 	}
 	return err
 }

@@ -95,7 +95,7 @@ func TestOutcomes(t *testing.T) {
 		{actors.ErrTorn, 0, poisonRefused},
 		{actors.Refuse(403, "no", "No."), 0, poisonRefused},
 	} {
-		if got := poisonIn(c.err, c.failures); got != c.want {
+		if got := poisonOf(c.err, c.failures); got != c.want {
 			t.Errorf("%v after %d failures is %q, want %q", c.err, c.failures, got, c.want)
 		}
 	}

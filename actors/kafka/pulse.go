@@ -72,9 +72,9 @@ func (p *Pulse) ask(ctx context.Context) error {
 	return p.client.Ping(ctx)
 }
 
-// calm is how long nothing may fail before an outage counts as over. One success is not enough:
+// recoveryTime is how long nothing may fail before an outage counts as over. One success is not enough:
 // when only some of the brokers are away, other attempts still succeed.
-const calm = 10 * time.Second
+const recoveryTime = 10 * time.Second
 
 // outage logs when something begins to fail and when it works again, but not each failure.
 type outage struct {
@@ -86,8 +86,8 @@ type outage struct {
 	last time.Time // guarded by mu; the time of the newest failure
 }
 
-// note records the result of one attempt.
-func (o *outage) note(err error) {
+// record records the result of one attempt.
+func (o *outage) record(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	switch {
@@ -97,7 +97,7 @@ func (o *outage) note(err error) {
 			o.on = true
 			o.log.Warn("outage: "+o.what, "err", err)
 		}
-	case o.on && time.Since(o.last) >= calm:
+	case o.on && time.Since(o.last) >= recoveryTime:
 		o.on = false
 		o.log.Info("outage over: " + o.what)
 	}

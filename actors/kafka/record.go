@@ -59,8 +59,8 @@ func newStub(room persistence.RoomKey, m *persistence.Record) *kgo.Record {
 // the names of headers, the id and Go's structures.
 const recordOverhead = 256
 
-// weight returns how many bytes the messages need while they are in progress.
-func weight(room persistence.RoomKey, messages []persistence.Record) int {
+// sizeOf returns how many bytes the messages need while they are in progress.
+func sizeOf(room persistence.RoomKey, messages []persistence.Record) int {
 	n := len(messages) * (recordOverhead + 2*len(room.Name) + len(room.Kind))
 	for i := range messages {
 		n += len(messages[i].Data) + len(messages[i].Event)
@@ -95,7 +95,7 @@ func publicationOf(source string, r *kgo.Record) (actors.Publication, error) {
 		Key:    shortened(fmt.Sprintf("%s-%d-%d", r.Topic, r.Partition, r.Offset)),
 		Source: source, Offset: uint64(r.Offset),
 	}
-	name, event := placeOf(r)
+	name, event := roomAndEvent(r)
 	var err error
 	if p.Room, err = actors.ParseRoom(name); err != nil {
 		return p, poisonRoom
@@ -121,8 +121,8 @@ func sourceOf(topic string, id [16]byte, partition int32) string {
 // contains what distinguishes the names: the partition and the offset.
 func shortened(name string) string { return name[max(0, len(name)-actors.MaxKeyLen):] }
 
-// placeOf returns the names of the room and the event of a record.
-func placeOf(r *kgo.Record) (room, event string) {
+// roomAndEvent returns the names of the room and the event of a record.
+func roomAndEvent(r *kgo.Record) (room, event string) {
 	room = string(r.Key)
 	if room == "" {
 		room = actors.DefaultRoom

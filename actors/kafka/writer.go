@@ -47,9 +47,9 @@ func (w *writer) get() *kgo.Client {
 	return w.client
 }
 
-// hopeless reports whether a record may have failed because its client can no longer write, and not
+// isFatal reports whether a record may have failed because its client can no longer write, and not
 // because of the record itself.
-func hopeless(err error) bool {
+func isFatal(err error) bool {
 	var refusal *kerr.Error
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
@@ -60,13 +60,13 @@ func hopeless(err error) bool {
 	return errors.As(err, &refusal) && !refusal.Retriable
 }
 
-// heal is called after a client has failed with a hopeless error. If the client can no longer
-// write, heal replaces and closes it, and its records in progress fail. Callbacks of a client must
-// not call heal, because it may close the client.
-func (w *writer) heal(ctx context.Context, client *kgo.Client, err error) {
-	anew := errors.Is(err, kerr.UnknownTopicID)
-	if !anew {
-		if _, _, err := client.ProducerID(ctx); !hopeless(err) {
+// replaceIfBroken is called after a client has failed with a fatal error. If the client can no longer
+// write, it replaces and closes it, and its records in progress fail. Callbacks of a client must
+// not call it, because it may close the client.
+func (w *writer) replaceIfBroken(ctx context.Context, client *kgo.Client, err error) {
+	recreated := errors.Is(err, kerr.UnknownTopicID)
+	if !recreated {
+		if _, _, err := client.ProducerID(ctx); !isFatal(err) {
 			return
 		}
 	}
@@ -74,8 +74,8 @@ func (w *writer) heal(ctx context.Context, client *kgo.Client, err error) {
 		return
 	}
 	client.Close()
-	if anew {
-		w.log.Warn("the topic is not the one that it was: messages go to the one of its name")
+	if recreated {
+		w.log.Warn("the topic was deleted and created again: messages go to the new one")
 	}
 }
 
@@ -89,7 +89,7 @@ func (w *writer) swap(old *kgo.Client) bool {
 	}
 	client, err := kgo.NewClient(w.opts...)
 	if err != nil { // unlikely, because the same options worked before
-		w.log.Error("no other client", "err", err)
+		w.log.Error("can't create a new client", "err", err)
 		return false
 	}
 	w.client, w.since = client, time.Now()

@@ -15,7 +15,7 @@ import (
 // itself, after the name was resolved, and so no proxy is used.
 func NewClient(allowed func(netip.Addr) bool) *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.MaxIdleConnsPerHost = atOnce
+	transport.MaxIdleConnsPerHost = maxRequests
 	if allowed != nil {
 		dialer := net.Dialer{Timeout: 10 * time.Second, Control: func(_, address string, _ syscall.RawConn) error {
 			if a, err := netip.ParseAddrPort(address); err != nil || !allowed(a.Addr().Unmap()) {
@@ -36,8 +36,7 @@ var ErrAddress = errors.New("webhook: the server may not connect to this address
 
 // WithoutURL returns the cause of an error of http.Client, without the URL, which may contain a secret.
 func WithoutURL(err error) error {
-	var u *url.Error
-	if errors.As(err, &u) {
+	if u, ok := errors.AsType[*url.Error](err); ok {
 		return u.Err
 	}
 	return err

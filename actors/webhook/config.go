@@ -25,8 +25,8 @@ const (
 	// DefaultTimeout is the timeout of a request if Config.Timeout is 0.
 	DefaultTimeout = 30 * time.Second
 
-	atOnce = 16   // requests at the same time
-	queued = 1024 // deliveries that wait until one of them has ended
+	maxRequests = 16   // requests at the same time
+	maxQueued   = 1024 // deliveries that wait until one of them has ended
 )
 
 // Validate returns all mistakes in the configuration, joined, or nil. The error contains no part of
@@ -34,7 +34,7 @@ const (
 func (c Config) Validate() error {
 	var errs []error
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		errs = append(errs, errors.New("webhook: the URL is not one of http or https"))
+		errs = append(errs, errors.New("webhook: the URL must begin with http:// or https://"))
 	}
 	if err := checkKeys(c.keys()); err != nil {
 		errs = append(errs, err)
@@ -59,7 +59,7 @@ func checkKeys(keys [][]byte) error {
 	}
 	for _, key := range keys {
 		if len(key) < MinKey {
-			return fmt.Errorf("webhook: a key has %d bytes, of %d at least", len(key), MinKey)
+			return fmt.Errorf("webhook: a key has %d bytes, and needs at least %d", len(key), MinKey)
 		}
 	}
 	return nil

@@ -52,7 +52,7 @@ func sign(h http.Header, keys [][]byte, now time.Time, body []byte) {
 	id := "msg_" + hex.EncodeToString(sum[:16])
 	var all []string
 	for _, key := range keys {
-		for _, key := range readings(key) {
+		for _, key := range keyForms(key) {
 			all = append(all, "v1,"+base64.StdEncoding.EncodeToString(signature(key, id+"."+at, body)))
 		}
 	}
@@ -61,9 +61,9 @@ func sign(h http.Header, keys [][]byte, now time.Time, body []byte) {
 	h.Set(HeaderStandardSignature, strings.Join(all, " "))
 }
 
-// readings returns the key and, if it is base64, also the decoded bytes, which the libraries of
+// keyForms returns the key and, if it is base64, also the decoded bytes, which the libraries of
 // Standard Webhooks use as the key.
-func readings(key []byte) [][]byte {
+func keyForms(key []byte) [][]byte {
 	all := [][]byte{key}
 	if decoded, err := base64.StdEncoding.DecodeString(string(bytes.TrimPrefix(key, []byte(standardPrefix)))); err == nil {
 		all = append(all, decoded)

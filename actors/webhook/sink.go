@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,19 +51,14 @@ func Open(cfg Config) (*Sink, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if cfg.Timeout == 0 {
-		cfg.Timeout = DefaultTimeout
-	}
-	s := &Sink{cfg: cfg, log: cfg.Logger, queue: make(chan delivery, queued)}
+	cfg.Timeout = cmp.Or(cfg.Timeout, DefaultTimeout)
+	s := &Sink{cfg: cfg, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), queue: make(chan delivery, maxQueued)}
 	keys := cfg.keys()
 	s.keys.Store(&keys)
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
 	s.client = NewClient(nil)
 	s.client.Timeout = cfg.Timeout
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	for range atOnce {
+	for range maxRequests {
 		s.work.Go(s.run)
 	}
 	return s, nil
@@ -121,18 +117,18 @@ func (s *Sink) run() {
 		case <-s.ctx.Done():
 			return
 		case d := <-s.queue:
-			err := s.pause.over(time.Now())
+			err := s.pause.check(time.Now())
 			if err == nil {
 				err = s.post(d)
-				s.note(err)
+				s.logResult(err)
 			}
 			d.done(err)
 		}
 	}
 }
 
-// note logs when deliveries begin to fail and when they work again.
-func (s *Sink) note(err error) {
+// logResult logs when deliveries begin to fail and when they work again.
+func (s *Sink) logResult(err error) {
 	switch failing := err != nil; {
 	case errors.Is(err, actors.ErrSinkRefused):
 		s.log.Error("webhook: the receiver wants no more events: those of the next hour are dropped", "err", err)
@@ -149,7 +145,7 @@ func (s *Sink) post(d delivery) error {
 	body := appendBody(nil, d.room, d.events)
 	req, err := http.NewRequestWithContext(s.ctx, http.MethodPost, s.cfg.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("webhook: no request can be made")
+		return errors.New("webhook: can't create the request")
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "Parlor")
@@ -202,8 +198,8 @@ type pause struct {
 	gone  bool      // guarded by mu; the answer was 410: the receiver wants no more events
 }
 
-// over returns nil if there is no pause now, and otherwise the error for a delivery.
-func (p *pause) over(now time.Time) error {
+// check returns nil if there is no pause now, and otherwise the error for a delivery.
+func (p *pause) check(now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	left := p.until.Sub(now)
@@ -230,7 +226,7 @@ func (p *pause) begin(res *http.Response, now time.Time) error {
 	p.mu.Lock()
 	p.until, p.err, p.gone = now.Add(wait), err, gone
 	p.mu.Unlock()
-	return p.over(now)
+	return p.check(now)
 }
 
 // retryAfter returns the pause that a header Retry-After asks for, in seconds or as a date. The

@@ -16,15 +16,15 @@ import (
 )
 
 // A room has only the newest data of its stream in memory. It moves older data to other rooms of the
-// same kind, which never change it, and notes where each part is. Readers ask those rooms themselves.
+// same kind, which never change it, and records where each part is. Readers ask those rooms themselves.
 // Such a room looks like a deleted stream with one fork: clients can't reach it, and it is erased
 // when the stream is.
 //
 // These parts are small, because replicas of a room are loaded and copied as a whole. The numbers
 // are multiples of Limits.PartBytes.
 const (
-	sealAbove = 2 // what a room has before it moves some away
-	maxBehind = 8 // what a room has before it refuses appends, because moving is slower than they are
+	offloadAbove = 2 // what a room has before it moves some away
+	maxBehind    = 8 // what a room has before it refuses appends, because moving is slower than they are
 )
 
 // part says which room has the data from a position on. The position is in the part's key.
@@ -54,22 +54,9 @@ func partAt(ctx *actors.Context, at int64) (p part, err error) {
 	return p, err
 }
 
-// partRooms returns the rooms that have parts of the stream.
-func partRooms(ctx *actors.Context) (rooms []string, err error) {
-	items, err := ctx.Storage().List(actors.ListOptions{Prefix: partPrefix})
-	for _, it := range items {
-		var p part
-		if err := json.Unmarshal(it.Value, &p); err != nil {
-			return nil, err
-		}
-		rooms = append(rooms, p.Room)
-	}
-	return rooms, err
-}
-
-// sealedRoom returns the name of the room for the data of a stream from a position on. No stream
+// partRoom returns the name of the room for the data of a stream from a position on. No stream
 // that a client can name has such a room.
-func sealedRoom(id string, from int64) string { return fmt.Sprintf("~~%s.%d", id, from) }
+func partRoom(id string, from int64) string { return fmt.Sprintf("~~%s.%d", id, from) }
 
 // moves are the parts of a stream that are on their way to other rooms.
 type moves struct {
@@ -82,15 +69,15 @@ type moves struct {
 // maxMoves is how many parts are moved at the same time.
 const maxMoves = 4
 
-// seal begins to move the oldest data to other rooms, if there is enough of it. The data is removed
-// here when the other rooms have it. If this room ends before that, a later append begins anew, which
+// offload begins to move the oldest data to other rooms, if there is enough of it. The data is removed
+// here when the other rooms have it. If this room ends before that, a later append begins again, which
 // changes nothing in the other rooms.
-func (b *stream) seal(ctx *actors.Context, s *state) error {
+func (b *stream) offload(ctx *actors.Context, s *state) error {
 	if b.moves == nil || b.moves.stream != s.ID {
 		b.moves = &moves{stream: s.ID, next: s.Begin, done: make(map[int64]int64)}
 	}
 	m := b.moves
-	if m.count == maxMoves || s.Tail-m.next <= sealAbove*b.PartBytes {
+	if m.count == maxMoves || s.Tail-m.next <= offloadAbove*b.PartBytes {
 		return nil
 	}
 	to, err := b.move(ctx, s, m)
@@ -131,7 +118,7 @@ func (b *stream) move(ctx *actors.Context, s *state, m *moves) (to int64, err er
 			ctx.Logger().Warn("old data of a stream could not be moved to another room; the next append tries it again", "err", failed)
 		}
 	}
-	target := url.URL{Path: keepPath, RawQuery: url.Values{
+	target := url.URL{Path: storePartPath, RawQuery: url.Values{
 		"fork": {s.ID}, "type": {s.Type}, "born": {strconv.FormatInt(s.Born, 10)},
 	}.Encode()}
 	for _, body := range bodies {
@@ -139,14 +126,14 @@ func (b *stream) move(ctx *actors.Context, s *state, m *moves) (to int64, err er
 		if err != nil {
 			return 0, err
 		}
-		if err := ctx.Room(KindName, sealedRoom(s.ID, from)).Fetch(r, answered); err != nil {
+		if err := ctx.Room(KindName, partRoom(s.ID, from)).Fetch(r, answered); err != nil {
 			return 0, err
 		}
 	}
 	return to, nil
 }
 
-// piecesFrom returns the appends from a position on, of this size or more, in the form that keep
+// piecesFrom returns the appends from a position on, of this size or more, in the form that storePart
 // reads, and where they end.
 func piecesFrom(ctx *actors.Context, from, size int64) (bodies [][]byte, to int64, err error) {
 	var body []byte
@@ -170,7 +157,7 @@ func (b *stream) moved(ctx *actors.Context, m *moves) error {
 		return err
 	}
 	for to, ok := m.done[s.Begin]; ok; to, ok = m.done[s.Begin] {
-		if err := (part{Room: sealedRoom(s.ID, s.Begin), To: to}).save(ctx, s.Begin); err != nil {
+		if err := (part{Room: partRoom(s.ID, s.Begin), To: to}).save(ctx, s.Begin); err != nil {
 			return err
 		}
 		if err := removeBefore(ctx, to); err != nil {
@@ -183,7 +170,7 @@ func (b *stream) moved(ctx *actors.Context, m *moves) error {
 	if err := s.save(ctx); err != nil {
 		return err
 	}
-	return b.seal(ctx, s)
+	return b.offload(ctx, s)
 }
 
 // removeBefore removes the data before a position.
@@ -203,8 +190,8 @@ func removeBefore(ctx *actors.Context, at int64) error {
 	}
 }
 
-// keep stores data of another stream.
-func keep(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
+// storePart stores data of another stream.
+func storePart(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
 	if s == nil {
 		born, err := strconv.ParseInt(q.Get("born"), 10, 64)
