@@ -92,7 +92,7 @@ func TestKilledNodeLeavesTheRingAndComesBackAsLearner(t *testing.T) {
 			return slices.Equal(clustertest.Describe(v.Ring()), rest)
 		})
 		if v := n.Node(rest[0]).View(); len(v.Rings) != 1 {
-			// One of three copies is missing: the other two have handed over.
+			// One of three replicas is missing: the other two have handed over.
 			n.Ring(rest...)
 		}
 		n.NextLife(victim)
@@ -126,7 +126,7 @@ func TestAllRestart(t *testing.T) {
 			}
 			n.ReportDone(all...)
 			n.Ring(all...)
-			n.Eventually("all under their lives", func() bool {
+			n.Eventually("all members have their new lives", func() bool {
 				for _, m := range n.Node("n2").View().Ring().Members() {
 					if !m.Holds() || m.Life != n.Node(m.Name).Config.Life {
 						return false
@@ -229,9 +229,9 @@ func handedOver(v *cluster.View) bool {
 	return true
 }
 
-// TestOldRingWaitsForCopiesThatMayBeMissing kills a node whose replicas are needed, because another
+// TestOldRingWaitsForMissingReplicas kills a node whose replicas are needed, because another
 // node has lost its own. The old ring must wait for it.
-func TestOldRingWaitsForCopiesThatMayBeMissing(t *testing.T) {
+func TestOldRingWaitsForMissingReplicas(t *testing.T) {
 	n := three(t)
 	n.Kill("n3", "n1")
 	n.NextLife("n3")
@@ -306,7 +306,7 @@ func TestForeignCluster(t *testing.T) {
 	other.Node("m1").Config.Join = n.Node("n1").Config.Join
 	other.Start("m1")
 	if err := failure(t, other, "m1"); !strings.Contains(err.Error(), "belongs to cluster") {
-		t.Fatalf("the foreigner says %q", err)
+		t.Fatalf("the foreign node says %q", err)
 	}
 	n.Ring("n1", "n2", "n3")
 }
@@ -364,7 +364,7 @@ func TestWithKeys(t *testing.T) {
 		other.Start("n4")
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		if err := other.Node("n4").Ready(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatalf("a stranger: %v", err)
+			t.Fatalf("an unknown node: %v", err)
 		}
 		cancel()
 		other.Close()
@@ -377,8 +377,8 @@ func TestWithKeys(t *testing.T) {
 	n.Ring("n1", "n2", "n3")
 }
 
-// TestLinksThatBreakForNothing reports living nodes as crashed.
-func TestLinksThatBreakForNothing(t *testing.T) {
+// TestBrokenConnectionIsNoCrash reports living nodes as crashed.
+func TestBrokenConnectionIsNoCrash(t *testing.T) {
 	n := three(t)
 	version := n.Node("n1").View().Ring().Version()
 	for range 20 {

@@ -7,13 +7,13 @@ import (
 	"github.com/parlor-sse/parlor/cluster"
 )
 
-func TestConfigComplainsOfEverything(t *testing.T) {
+func TestConfigReportsAllMistakes(t *testing.T) {
 	good := cluster.DefaultConfig()
 	good.Node, good.Incarnation, good.Bind, good.Dir = "n1", 1, "127.0.0.1:7946", t.TempDir()
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	for says, spoil := range map[string]func(*cluster.Config){
+	for says, change := range map[string]func(*cluster.Config){
 		"node":        func(c *cluster.Config) { c.Node = "" },
 		"incarnation": func(c *cluster.Config) { c.Incarnation = 0 },
 		"expect":      func(c *cluster.Config) { c.Expect = cluster.MaxExpect + 1 },
@@ -29,7 +29,7 @@ func TestConfigComplainsOfEverything(t *testing.T) {
 		"addresses":   func(c *cluster.Config) { c.Join = make([]string, cluster.MaxJoin+1) },
 	} {
 		c := good
-		spoil(&c)
+		change(&c)
 		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
 		}

@@ -53,7 +53,7 @@ func TestMembersAndMetrics(t *testing.T) {
 	})
 	n.Kill("n1")
 	if all, err := registry.Gather(); err != nil || len(all) > 0 {
-		t.Fatalf("%d figures outlive the node, %v", len(all), err)
+		t.Fatalf("%d metrics remain after Close, %v", len(all), err)
 	}
 }
 

@@ -43,7 +43,7 @@ func TestTrackerRemembersSinceWhen(t *testing.T) {
 	}
 	tr.update(at(10), "x", []gossip.Peer{peer("a", "x", 1)}, gone, listed)
 	if o = tr.observe(at(10), nobodyCrashed); o.Absent["b"].Left || !o.Absent["b"].Seen {
-		t.Fatalf("the earlier goodbye counts for the later process: %+v", o.Absent["b"])
+		t.Fatalf("the earlier leave counts for the later process: %+v", o.Absent["b"])
 	}
 
 	tr.update(at(11), "x", []gossip.Peer{peer("a", "x", 1)}, gone, []string{"a"})
@@ -73,7 +73,7 @@ func TestProvenCrashIsOfOneProcess(t *testing.T) {
 	tr, cr := newTracker(time.Unix(0, 0)), newCrashes()
 	tr.update(time.Unix(1, 0), "x", []gossip.Peer{peer("a", "x", 7)}, nil, []string{"a"})
 	if !cr.prove("a", 7) || cr.prove("a", 7) {
-		t.Fatal("news twice, or never")
+		t.Fatal("prove must report a crash as new exactly once")
 	}
 	o := tr.observe(time.Unix(2, 0), cr.proven)
 	if _, alive := o.Alive["a"]; alive || !o.Absent["a"].Crashed || !o.Absent["a"].Seen {
@@ -146,11 +146,11 @@ func TestPublishedNeverGoesBack(t *testing.T) {
 		select {
 		case <-before.changed:
 			if !want {
-				t.Fatal("told of nothing")
+				t.Fatal("Watch reported a change, want none")
 			}
 		default:
 			if want {
-				t.Fatal("nobody was told")
+				t.Fatal("Watch reported no change, want one")
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func TestBackupsTakeTurns(t *testing.T) {
 	}))
 	t.Cleanup(func() { // after the admin server was shut down, which waits for requests
 		if err := <-ended; err == nil {
-			t.Error("the backup was not told to end")
+			t.Error("the backup was not cancelled")
 		}
 	})
 	addr := startAdmin(t, srv, nil)

@@ -301,8 +301,8 @@ func TestSlow(t *testing.T) {
 	}
 }
 
-// TestDrip checks that a client can't extend the time for the headers by sending single bytes.
-func TestDrip(t *testing.T) {
+// TestSlowlySentRequest checks that a client can't extend the time for the headers by sending single bytes.
+func TestSlowlySentRequest(t *testing.T) {
 	_, addr := start(t, &fakeRooms{}, func(c *httpfront.Config) { c.HeadTimeout = 100 * time.Millisecond })
 	conn := dial(t, addr)
 	if _, err := io.WriteString(conn, "GET /connect HTTP/1.1\r\nHost: x\r\nX: "); err != nil {

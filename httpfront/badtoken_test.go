@@ -53,7 +53,7 @@ func forged(s *signer) []badToken {
 		{"sub of a line end", s.token(with("sub", "ann\r\nParlor-User: bob")), "token_claims"},
 	} {
 		cases = append(cases,
-			badToken{tc.name, get("/rooms/a", bear(tc.token)), 401, tc.code},
+			badToken{tc.name, get("/rooms/a", bearerHeader(tc.token)), 401, tc.code},
 			badToken{tc.name + ", x-auth-token", post("/broadcast", "X-Auth-Token: "+tc.token+"\r\n", "{}"), 401, tc.code},
 			badToken{tc.name + ", query", get("/connect?token="+tc.token, ""), 401, tc.code})
 	}
@@ -68,9 +68,9 @@ func misplaced(s *signer) []badToken {
 		{"none", get("/rooms/a", ""), 401, "token_missing"},
 		{"none, stream", get("/connect", ""), 401, "token_missing"},
 		{"none, publish", post("/broadcast", "", "{}"), 401, "token_missing"},
-		{"two tokens", get("/rooms/a", bear(good)+bear(other)), 400, "token_conflict"},
+		{"two tokens", get("/rooms/a", bearerHeader(good)+bearerHeader(other)), 400, "token_conflict"},
 		{"two x-auth-tokens", get("/rooms/a", "X-Auth-Token: "+good+"\r\nX-Auth-Token: "+other+"\r\n"), 400, "token_conflict"},
-		{"a token and none", get("/rooms/a", bear(good)+a+"Bearer\r\n"), 401, "token_malformed"},
+		{"a token and none", get("/rooms/a", bearerHeader(good)+a+"Bearer\r\n"), 401, "token_malformed"},
 		{"list", get("/rooms/a", a+"Bearer "+good+", Bearer "+good+"\r\n"), 401, "token_malformed"},
 		{"basic", get("/rooms/a", a+"Basic YW5uOmFubg==\r\n"), 401, "token_missing"},
 		{"basic beside two tokens", get("/connect?token="+other, a+"Basic YW5uOmFubg==\r\nX-Auth-Token: "+good+"\r\n"), 400, "token_conflict"},
@@ -84,8 +84,8 @@ func misplaced(s *signer) []badToken {
 		{"quoted", get("/rooms/a", a+"Bearer \""+good+"\"\r\n"), 401, "token_malformed"},
 		{"more behind it", get("/rooms/a", a+"Bearer "+good+" x\r\n"), 401, "token_malformed"},
 		{"x-auth-token empty", get("/rooms/a", "X-Auth-Token:\r\n"), 401, "token_malformed"},
-		{"two ways, two tokens", get("/rooms/a", bear(good)+"X-Auth-Token: "+other+"\r\n"), 400, "token_conflict"},
-		{"header and query, two tokens", get("/connect?token="+other, bear(good)), 400, "token_conflict"},
+		{"two ways, two tokens", get("/rooms/a", bearerHeader(good)+"X-Auth-Token: "+other+"\r\n"), 400, "token_conflict"},
+		{"header and query, two tokens", get("/connect?token="+other, bearerHeader(good)), 400, "token_conflict"},
 		{"query, two tokens", get("/connect?token="+good+"&token="+other, ""), 400, "token_conflict"},
 		{"token and ticket", get("/connect?token="+good+"&ticket=x", ""), 400, "token_conflict"},
 		{"ticket without tickets", get("/connect?ticket=x", ""), 401, "ticket_invalid"},
@@ -96,12 +96,12 @@ func misplaced(s *signer) []badToken {
 	for _, target := range []string{"/rooms/a", "/rooms", "/members", "/rooms/a/history", "/rooms/a/subscribers"} {
 		cases = append(cases,
 			badToken{"query of " + target, get(target+"?token="+good, ""), 401, "token_in_query"},
-			badToken{"ticket of " + target, get(target+"?ticket=x", bear(good)), 401, "token_in_query"})
+			badToken{"ticket of " + target, get(target+"?ticket=x", bearerHeader(good)), 401, "token_in_query"})
 	}
 	return append(cases,
 		badToken{"query of a request to a room's code", get("/rooms/a/fetch/x?token="+good, ""), 401, "token_in_query"},
 		badToken{"query of a publish", post("/broadcast?token="+good, "", "{}"), 401, "token_in_query"},
-		badToken{"query of a publish, and a header", post("/broadcast?%74oken="+good, bear(good), "{}"), 401, "token_in_query"},
+		badToken{"query of a publish, and a header", post("/broadcast?%74oken="+good, bearerHeader(good), "{}"), 401, "token_in_query"},
 		badToken{"query of a new room", post("/rooms?token="+good, "", "{}"), 401, "token_in_query"})
 }
 
@@ -149,20 +149,20 @@ func TestGoodTokens(t *testing.T) {
 	_, addr := start(t, &fakeRooms{}, s.guard)
 	const basic = "Authorization: Basic YW5uOmFubg==\r\n"
 	for name, raw := range map[string]string{
-		"bearer":                  get("/rooms/a", bear(good)),
+		"bearer":                  get("/rooms/a", bearerHeader(good)),
 		"lower case":              get("/rooms/a", "authorization: bearer "+good+"\r\n"),
 		"upper case, many spaces": get("/rooms/a", "AUTHORIZATION: BEARER   "+good+"\r\n"),
 		"x-auth-token":            get("/rooms/a", "x-auth-token: "+good+"\r\n"),
-		"both, the same":          get("/rooms/a", bear(good)+"X-Auth-Token: "+good+"\r\n"),
-		"stream":                  get("/connect?room=a", bear(good)),
+		"both, the same":          get("/rooms/a", bearerHeader(good)+"X-Auth-Token: "+good+"\r\n"),
+		"stream":                  get("/connect?room=a", bearerHeader(good)),
 		"query of a stream":       get("/connect?token="+good, ""),
 		"query of /events":        get("/events?token="+good, ""),
-		"three times the same":    get("/connect?token="+good+"&token="+good, bear(good)),
-		"publish":                 post("/broadcast?room=a", bear(good), "{}"),
-		"bearer twice":            get("/rooms/a", bear(good)+bear(good)),
+		"three times the same":    get("/connect?token="+good+"&token="+good, bearerHeader(good)),
+		"publish":                 post("/broadcast?room=a", bearerHeader(good), "{}"),
+		"bearer twice":            get("/rooms/a", bearerHeader(good)+bearerHeader(good)),
 		"x-auth-token twice":      get("/rooms/a", "X-Auth-Token: "+good+"\r\nX-Auth-Token: "+good+"\r\n"),
 		"x-auth-token and basic":  get("/rooms/a", basic+"X-Auth-Token: "+good+"\r\n"),
-		"bearer and basic":        get("/rooms/a", basic+bear(good)),
+		"bearer and basic":        get("/rooms/a", basic+bearerHeader(good)),
 		"query and basic":         get("/connect?token="+good, basic),
 	} {
 		if r := roundTrip(t, addr, raw); r.status != 200 {

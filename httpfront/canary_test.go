@@ -25,19 +25,19 @@ func canaries(token string) []string {
 		"GET http://[" + token + "/connect HTTP/1.1\r\nHost: x\r\n\r\n", token + " / HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET /connect HTTP/1.1\r\nHost: x\r\nAuthorization : Bearer " + token + "\r\n\r\n",
 		"GET /connect HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer\r\n " + token + "\r\n\r\n",
-		"POST /broadcast HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n" + bear(token) + "\r\n",
-		get("/connect", "Last-Event-ID: "+token+"\r\n"), get("/connect", "Origin: "+token+"\r\n"+bear(token)),
+		"POST /broadcast HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n" + bearerHeader(token) + "\r\n",
+		get("/connect", "Last-Event-ID: "+token+"\r\n"), get("/connect", "Origin: "+token+"\r\n"+bearerHeader(token)),
 		get("/connect", strings.Repeat("X-Auth-Token: "+token+"\r\n", 40)),
 		get("/connect?token="+token+"&ticket="+token, ""), get("/connect?ticket="+token, ""), get("/connect?token="+token+"%zz", ""),
 		get("/connect?token="+token+"&room=%00", ""), get("/connect?token="+token+"&room=panic", ""), get("/connect?token="+token+"&room=fail", ""),
-		get("/connect?token="+token+"&lastEventId="+token, ""), get("/nope?token="+token, bear(token)), get("/health?token="+token, bear(token)),
-		post("/broadcast?room=panic", bear(token), "{}"), post("/broadcast?room=fail", bear(token), "{}"), post("/ticket?token="+token, bear(token), ""),
-		post("/broadcast", bear(token)+"Idempotency-Key: a b\r\n", "{}"), post("/broadcast", bear(token), "nonsense"),
-		"OPTIONS /broadcast?token=" + token + " HTTP/1.1\r\nHost: x\r\n" + bear(token) + "\r\n",
-		get("/rooms/a", bear(token+"x")), get("/rooms/a", "Authorization: Basic "+token+"\r\n"), get("/own?token="+token, bear(token)),
-		get("/own-stream?token="+token, ""), get("/own-handler", bear(token)),
+		get("/connect?token="+token+"&lastEventId="+token, ""), get("/nope?token="+token, bearerHeader(token)), get("/health?token="+token, bearerHeader(token)),
+		post("/broadcast?room=panic", bearerHeader(token), "{}"), post("/broadcast?room=fail", bearerHeader(token), "{}"), post("/ticket?token="+token, bearerHeader(token), ""),
+		post("/broadcast", bearerHeader(token)+"Idempotency-Key: a b\r\n", "{}"), post("/broadcast", bearerHeader(token), "nonsense"),
+		"OPTIONS /broadcast?token=" + token + " HTTP/1.1\r\nHost: x\r\n" + bearerHeader(token) + "\r\n",
+		get("/rooms/a", bearerHeader(token+"x")), get("/rooms/a", "Authorization: Basic "+token+"\r\n"), get("/own?token="+token, bearerHeader(token)),
+		get("/own-stream?token="+token, ""), get("/own-handler", bearerHeader(token)),
 	}
-	for _, header := range []string{bear(token), "X-Auth-Token: " + token + "\r\n", bear(token + token), "Cookie: c=d\r\n" + bear(token)} {
+	for _, header := range []string{bearerHeader(token), "X-Auth-Token: " + token + "\r\n", bearerHeader(token + token), "Cookie: c=d\r\n" + bearerHeader(token)} {
 		for _, a := range asks(header) {
 			all = append(all, a.raw)
 		}
@@ -67,7 +67,7 @@ func TestCanary(t *testing.T) {
 			return actors.Call{Room: keys("a")[0]}, nil
 		})},
 		httpfront.Route{Method: "GET", Pattern: "/own-stream", Handler: httpfront.EventStream(toRoom("a"))},
-		httpfront.Route{Method: "GET", Pattern: "/own-handler", Handler: saying("x"), Needs: httpfront.Everything},
+		httpfront.Route{Method: "GET", Pattern: "/own-handler", Handler: textHandler("x"), Needs: httpfront.Everything},
 	), func(c *httpfront.Config) {
 		c.Logger = slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug, AddSource: true}))
 		c.Registry, c.Tickets, c.RoomPublishRate, c.MaxStreamsPerRoom = reg, tickets, 1000, 1000
@@ -80,7 +80,7 @@ func TestCanary(t *testing.T) {
 		for _, raw := range canaries(token) {
 			answers.Write(answerTo(t, addr, raw))
 		}
-		if got := ticketOf(t, roundTrip(t, addr, post("/ticket", bear(good), ""))); token == good {
+		if got := ticketOf(t, roundTrip(t, addr, post("/ticket", bearerHeader(good), ""))); token == good {
 			answers.Write(answerTo(t, addr, get("/connect?ticket="+got, "")))
 		}
 		signatures := []string{canary, token[strings.LastIndexByte(token, '.')+1:], signature}
@@ -100,7 +100,7 @@ func TestCanary(t *testing.T) {
 		}
 	}
 	if !strings.Contains(log.String(), "handler panicked") || !strings.Contains(log.String(), "request failed") {
-		t.Error("nothing of what was to be logged was")
+		t.Error("the expected lines are not in the log")
 	}
 	if answers.Len() == 0 || !strings.Contains(scrape(reg), `reason="token_malformed"`) {
 		t.Error("nothing was answered, or counted")

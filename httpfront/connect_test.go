@@ -86,8 +86,8 @@ func TestHundredRooms(t *testing.T) {
 	}
 }
 
-// TestComeBack checks that the answer to a temporary error is a stream that is interrupted at once.
-func TestComeBack(t *testing.T) {
+// TestTemporaryErrorMakesClientReconnect checks that the answer to a temporary error is a stream that is interrupted at once.
+func TestTemporaryErrorMakesClientReconnect(t *testing.T) {
 	want := regexp.MustCompile(`^retry: (\d+)\n$`)
 	for _, refuse := range []error{
 		actors.ErrUnavailable, actors.ErrOverloaded, actors.ErrDraining, fmt.Errorf("room %q: %w", "a", actors.ErrUnavailable),
@@ -112,7 +112,7 @@ func TestComeBack(t *testing.T) {
 	}
 }
 
-func TestLastingRefusal(t *testing.T) {
+func TestPermanentRefusal(t *testing.T) {
 	rooms := &fakeRooms{subscribe: func(context.Context, actors.SubscribeRequest) (httpfront.Stream, error) {
 		return nil, actors.ErrBadRoom
 	}}

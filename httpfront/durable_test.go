@@ -145,7 +145,7 @@ func TestDurableTicket(t *testing.T) {
 	_, here := start(t, rooms, s.guard, with)
 	_, there := start(t, rooms, s.guard, with)
 	token := func(ttl time.Duration) string {
-		return bear(s.token(claimSet{"exp": time.Now().Add(ttl).Unix(), "parlor": claimSet{
+		return bearerHeader(s.token(claimSet{"exp": time.Now().Add(ttl).Unix(), "parlor": claimSet{
 			"kinds": []string{"room", durable.KindName}, "subscribe": []string{"jobs/*", "lobby"}, "publish": []string{"jobs/*"},
 		}}))
 	}

@@ -1,12 +1,13 @@
 package httpfront_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -24,12 +25,12 @@ func TestStreamList(t *testing.T) {
 		}
 	}
 	const all = `{"streams":[{"path":"chat"},{"path":"jobs/1"},{"path":"jobs/2"}],"next":""}`
-	deadline := time.Now().Add(10 * time.Second) // the list has a stream a moment later
-	for got := ""; got != all; time.Sleep(10 * time.Millisecond) {
-		if _, got = send(t, "GET", "http://"+addr+"/streams", "", "Authorization", operator); time.Now().After(deadline) {
-			t.Fatalf("the list is %s", got)
+	wait.Eventually(t, "the list has all streams", func() error {
+		if _, got := send(t, "GET", "http://"+addr+"/streams", "", "Authorization", operator); got != all {
+			return fmt.Errorf("the list is %s, want %s", got, all)
 		}
-	}
+		return nil
+	})
 	for _, tt := range []struct {
 		query, token string
 		want         int
@@ -57,7 +58,7 @@ func TestStreamList(t *testing.T) {
 
 // TestStreamListOfProgram checks that a program keeps a route at the path of the list.
 func TestStreamListOfProgram(t *testing.T) {
-	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, withRoutes(httpfront.Route{Method: "GET", Pattern: "/streams", Handler: saying("mine")}))
+	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, withRoutes(httpfront.Route{Method: "GET", Pattern: "/streams", Handler: textHandler("mine")}))
 	if res, body := send(t, "GET", "http://"+addr+"/streams", ""); body != "mine" {
 		t.Errorf("the program's route is answered with %d %s", res.StatusCode, body)
 	}

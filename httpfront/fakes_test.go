@@ -256,26 +256,26 @@ func (s *fakeStream) end() {
 	s.closed()
 }
 
-// slowest is the time limit for the code of a room in patientRooms.
+// slowest is the time limit for the code of a room in timedRooms.
 const slowest = 30 * time.Second
 
-// patientRooms have a time limit for their code, and record the deadlines that they get.
-type patientRooms struct {
+// timedRooms have a time limit for their code, and record the deadlines that they get.
+type timedRooms struct {
 	*fakeRooms
 	waited time.Duration
 }
 
-func (*patientRooms) Kinds() []string { return []string{"counter", "room"} }
+func (*timedRooms) Kinds() []string { return []string{"counter", "room"} }
 
-func (*patientRooms) CallLimit(string) time.Duration { return slowest }
+func (*timedRooms) CallLimit(string) time.Duration { return slowest }
 
-func (p *patientRooms) Publish(ctx context.Context, m actors.Publication) (actors.Receipt, error) {
+func (p *timedRooms) Publish(ctx context.Context, m actors.Publication) (actors.Receipt, error) {
 	deadline, _ := ctx.Deadline()
 	p.waited = time.Until(deadline)
 	return p.fakeRooms.Publish(ctx, m)
 }
 
-func (p *patientRooms) Call(ctx context.Context, c actors.Call) (actors.Reply, error) {
+func (p *timedRooms) Call(ctx context.Context, c actors.Call) (actors.Reply, error) {
 	deadline, _ := ctx.Deadline()
 	p.waited = time.Until(deadline)
 	return p.fakeRooms.Call(ctx, c)

@@ -96,8 +96,8 @@ func (s *signer) forge(header string, secret []byte, c claimSet) string {
 // guard configures a server that requires tokens of the signer.
 func (s *signer) guard(c *httpfront.Config) { c.Auth = s.verifier }
 
-// bear returns the header with a token.
-func bear(token string) string { return "Authorization: Bearer " + token + "\r\n" }
+// bearerHeader returns the header with a token.
+func bearerHeader(token string) string { return "Authorization: Bearer " + token + "\r\n" }
 
 // everything returns the rights of an operator.
 func everything() claimSet {

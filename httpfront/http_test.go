@@ -91,10 +91,10 @@ func TestManyRoomsComeBack(t *testing.T) {
 	}
 }
 
-// TestRoomCodeHasItsTime checks that a request to a room's code gets the time limit of its kind,
+// TestTimeoutIncludesRoomCode checks that a request to a room's code gets the time limit of its kind,
 // which is longer than that of other requests.
-func TestRoomCodeHasItsTime(t *testing.T) {
-	rooms := &patientRooms{fakeRooms: &fakeRooms{}}
+func TestTimeoutIncludesRoomCode(t *testing.T) {
+	rooms := &timedRooms{fakeRooms: &fakeRooms{}}
 	_, addr := start(t, rooms)
 	for _, request := range []string{get("/rooms/a/fetch/?kind=counter", ""), post("/broadcast?room=a&kind=counter", "", `{"n":1}`)} {
 		rooms.waited = 0

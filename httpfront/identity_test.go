@@ -13,8 +13,8 @@ import (
 	"github.com/parlor-sse/parlor/httpfront/auth"
 )
 
-// TestStreamIsItsUsers checks which claims of a token a stream gets.
-func TestStreamIsItsUsers(t *testing.T) {
+// TestStreamBelongsToTokenUser checks which claims of a token a stream gets.
+func TestStreamBelongsToTokenUser(t *testing.T) {
 	s := newSigner(t)
 	end := time.Unix(time.Now().Add(time.Minute).Unix(), 0)
 	with := func(sub any) string {
@@ -61,10 +61,10 @@ func TestNoLeewayForStreams(t *testing.T) {
 	c["exp"] = time.Now().Add(-2 * time.Second).Unix()
 	_, addr := start(t, &fakeRooms{}, s.guard)
 	token := s.token(c)
-	if r := roundTrip(t, addr, post("/broadcast", bear(token), "{}")); r.status != 200 {
+	if r := roundTrip(t, addr, post("/broadcast", bearerHeader(token), "{}")); r.status != 200 {
 		t.Errorf("publish: %d %s", r.status, r.body)
 	}
-	r := roundTrip(t, addr, get("/connect", bear(token)))
+	r := roundTrip(t, addr, get("/connect", bearerHeader(token)))
 	if r.status != 401 || r.code(t) != "token_expired" || !strings.Contains(r.header.Get("WWW-Authenticate"), "invalid_token") {
 		t.Errorf("stream: %d %s", r.status, r.body)
 	}
@@ -99,10 +99,10 @@ func TestBehavioursSeeNoCredential(t *testing.T) {
 		header  string
 		want    http.Header
 	}{
-		"token":            {true, bear(token) + "x-auth-token: " + token + "\r\n", http.Header{"Parlor-User": {"ann"}}},
+		"token":            {true, bearerHeader(token) + "x-auth-token: " + token + "\r\n", http.Header{"Parlor-User": {"ann"}}},
 		"no token":         {true, "", nil},
 		"without tokens":   {false, "Authorization: Basic abc\r\nX-Auth-Token: def\r\n", http.Header{"Authorization": {"Basic abc"}, "X-Auth-Token": {"def"}}},
-		"named Connection": {true, bear(token) + "Connection: Parlor-User, x\r\n", http.Header{"Parlor-User": {"ann"}}},
+		"named Connection": {true, bearerHeader(token) + "Connection: Parlor-User, x\r\n", http.Header{"Parlor-User": {"ann"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rooms := &fakeRooms{}
@@ -142,9 +142,9 @@ func TestBehavioursSeeNoCredential(t *testing.T) {
 }
 
 // claimsOf returns a route that sends the claims of each request to a channel.
-func claimsOf(needs httpfront.Right, told chan<- *auth.Claims) httpfront.Route {
+func claimsOf(needs httpfront.Right, reported chan<- *auth.Claims) httpfront.Route {
 	return httpfront.Route{Method: "GET", Pattern: "/own", Needs: needs, Handler: httpfront.EventStream(func(r *httpfront.Request) (actors.SubscribeRequest, error) {
-		told <- r.Claims()
+		reported <- r.Claims()
 		if r.Header("Authorization")+r.Header("x-auth-token") != "" || r.Query().Has("token") {
 			return actors.SubscribeRequest{}, io.ErrUnexpectedEOF
 		}
@@ -155,8 +155,8 @@ func claimsOf(needs httpfront.Right, told chan<- *auth.Claims) httpfront.Route {
 	})}
 }
 
-// TestRoutesNeed requests the routes of a program with and without tokens.
-func TestRoutesNeed(t *testing.T) {
+// TestRouteRights requests the routes of a program with and without tokens.
+func TestRouteRights(t *testing.T) {
 	s := newSigner(t)
 	some, all := s.token(grants(claimSet{})), s.token(grants(everything()))
 	for _, tc := range []struct {
@@ -177,9 +177,9 @@ func TestRoutesNeed(t *testing.T) {
 		{"everything, operator", httpfront.Everything, httpfront.AnonymousNone, all, 200},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			told := make(chan *auth.Claims, 1)
+			reported := make(chan *auth.Claims, 1)
 			rooms := &fakeRooms{}
-			_, addr := start(t, rooms, s.guard, withRoutes(claimsOf(tc.needs, told)), func(c *httpfront.Config) { c.Anonymous = tc.anonymous })
+			_, addr := start(t, rooms, s.guard, withRoutes(claimsOf(tc.needs, reported)), func(c *httpfront.Config) { c.Anonymous = tc.anonymous })
 			target := "/own"
 			if tc.token != "" {
 				target += "?token=" + tc.token
@@ -189,12 +189,12 @@ func TestRoutesNeed(t *testing.T) {
 				t.Fatalf("%d %s, want %d", r.status, r.body, tc.status)
 			}
 			if tc.status != 200 {
-				if len(told) > 0 {
+				if len(reported) > 0 {
 					t.Error("the program was asked")
 				}
 				return
 			}
-			if c := <-told; (c != nil) != (tc.token != "") || c != nil && c.Subject != "ann" {
+			if c := <-reported; (c != nil) != (tc.token != "") || c != nil && c.Subject != "ann" {
 				t.Errorf("claims %+v", c)
 			}
 			if got := rooms.lastSubscription(t); tc.token != "" && (got.User != "ann" || got.Expires.IsZero()) {
@@ -203,9 +203,9 @@ func TestRoutesNeed(t *testing.T) {
 		})
 	}
 	cfg := httpfront.Default()
-	cfg.Routes = []httpfront.Route{{Method: "GET", Pattern: "/own", Handler: saying("x"), Needs: httpfront.Everything + 1}}
+	cfg.Routes = []httpfront.Route{{Method: "GET", Pattern: "/own", Handler: textHandler("x"), Needs: httpfront.Everything + 1}}
 	if _, err := httpfront.New(cfg, &fakeRooms{}); err == nil {
-		t.Error("a right that there is not was taken")
+		t.Error("a right that does not exist was accepted")
 	}
 }
 

@@ -25,13 +25,13 @@ func TestRooms(t *testing.T) {
 		}
 		return persistence.RoomKey{}, actors.ErrNoObject
 	}
-	var told persistence.RoomKey
+	var reported persistence.RoomKey
 	rooms.info = func(_ context.Context, k persistence.RoomKey) (actors.RoomInfo, error) {
-		told = k
+		reported = k
 		return actors.RoomInfo{}, nil
 	}
 	rooms.history = func(_ context.Context, k persistence.RoomKey) ([]persistence.Record, error) {
-		told = k
+		reported = k
 		return nil, nil
 	}
 	_, addr := start(t, rooms)
@@ -55,11 +55,11 @@ func TestRooms(t *testing.T) {
 			get("/events?room="+tc.room+"&kind="+tc.kind, ""):             func() persistence.RoomKey { return rooms.lastSubscription(t).Rooms[0] },
 			post("/broadcast?room="+tc.room+"&kind="+tc.kind, "", "{}"):   func() persistence.RoomKey { return rooms.lastPublication(t).Room },
 			get("/rooms/"+tc.room+"/fetch/?kind="+tc.kind, ""):            func() persistence.RoomKey { return rooms.lastCall(t).Room },
-			get("/rooms/"+tc.room+"?kind="+tc.kind, ""):                   func() persistence.RoomKey { return told },
-			get("/rooms/"+tc.room+"/history?unknown=1&kind="+tc.kind, ""): func() persistence.RoomKey { return told },
+			get("/rooms/"+tc.room+"?kind="+tc.kind, ""):                   func() persistence.RoomKey { return reported },
+			get("/rooms/"+tc.room+"/history?unknown=1&kind="+tc.kind, ""): func() persistence.RoomKey { return reported },
 		}
 		for raw, got := range reached {
-			told = persistence.RoomKey{}
+			reported = persistence.RoomKey{}
 			if r := roundTrip(t, addr, raw); r.status != 200 || got() != tc.want {
 				t.Errorf("%s: %d, %v, want %v", clip(raw), r.status, got(), tc.want)
 			}
@@ -140,7 +140,7 @@ func TestDefaultKind(t *testing.T) {
 		{"", "", actors.DefaultKind}, {otherKind, "", otherKind}, {otherKind, "&kind=", otherKind},
 		{otherKind, "&kind=" + actors.DefaultKind, actors.DefaultKind},
 	} {
-		rooms := &patientRooms{fakeRooms: &fakeRooms{}}
+		rooms := &timedRooms{fakeRooms: &fakeRooms{}}
 		log := &logBuffer{}
 		_, addr := start(t, rooms, func(cfg *httpfront.Config) {
 			cfg.DefaultKind, cfg.Logger = c.set, slog.New(slog.NewTextHandler(log, nil))
@@ -157,11 +157,11 @@ func TestDefaultKind(t *testing.T) {
 				t.Errorf("%q and %q: %s of kind %s, want %s", c.set, c.query, what, got, c.want)
 			}
 		}
-		if told := strings.Contains(log.String(), "without a kind"); told != (c.set == "") {
+		if reported := strings.Contains(log.String(), "without a kind"); reported != (c.set == "") {
 			t.Errorf("%q and %q: logged %s", c.set, c.query, log)
 		}
 		if r := roundTrip(t, addr, get("/connect?kind=Counter", "")); !strings.Contains(string(r.body), "Kinds here: counter, room.") {
-			t.Errorf("a kind that there is not: %d %s", r.status, r.body)
+			t.Errorf("a kind that does not exist: %d %s", r.status, r.body)
 		}
 	}
 }

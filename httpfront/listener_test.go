@@ -7,9 +7,10 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // scriptedListener returns the next step of a script at each Accept. At the end it waits for Close.
@@ -100,9 +101,7 @@ func TestCloseEndsBackoff(t *testing.T) {
 	ln, reg := newTestListener(t, 10, steps...)
 	done := make(chan error)
 	go func() { _, err := ln.Accept(); done <- err }()
-	for counter(t, reg, "parlor_http_accept_errors_total") < 3 {
-		time.Sleep(time.Millisecond)
-	}
+	wait.Until(t, "Accept has failed three times", func() bool { return counter(t, reg, "parlor_http_accept_errors_total") >= 3 })
 	if err := ln.Close(); err != nil {
 		t.Error(err)
 	}
@@ -114,7 +113,7 @@ func TestCloseEndsBackoff(t *testing.T) {
 	}
 }
 
-func TestAcceptTurnsAway(t *testing.T) {
+func TestAcceptClosesAboveLimit(t *testing.T) {
 	first, firstPeer := net.Pipe()
 	second, secondPeer := net.Pipe()
 	defer firstPeer.Close()
@@ -132,7 +131,7 @@ func TestAcceptTurnsAway(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	if n := counter(t, reg, "parlor_http_turned_away_total"); n != 1 {
-		t.Errorf("%v turned away", n)
+		t.Errorf("%v connections were closed, want 1", n)
 	}
 }
 

@@ -76,9 +76,9 @@ func products(n int, parts ...string) []string {
 	return all
 }
 
-// TestPatternsMeet compares the result for pairs of short patterns with the paths that they really
+// TestPatternsOverlap compares the result for pairs of short patterns with the paths that they really
 // match.
-func TestPatternsMeet(t *testing.T) {
+func TestPatternsOverlap(t *testing.T) {
 	for _, allowEmpty := range []bool{false, true} {
 		var patterns []pattern
 		for _, text := range products(3, "", "a", "{x}", "{x...}") {
@@ -120,9 +120,9 @@ func TestPatternsMeet(t *testing.T) {
 	}
 }
 
-// TestOwnRoutesAgree checks that no path matches two of Parlor's own patterns, except that those for
+// TestOwnRoutesDoNotOverlap checks that no path matches two of Parlor's own patterns, except that those for
 // subscriptions take their paths from those for durable streams.
-func TestOwnRoutesAgree(t *testing.T) {
+func TestOwnRoutesDoNotOverlap(t *testing.T) {
 	table := newStubServer(t).table()
 	for i, r := range table {
 		for _, other := range table[:i] {

@@ -22,17 +22,17 @@ func toRoom(name string) func(*httpfront.Request) (actors.SubscribeRequest, erro
 	}
 }
 
-// saying returns a handler that answers with this text.
-func saying(text string) httpfront.Handler {
+// textHandler returns a handler that answers with this text.
+func textHandler(text string) httpfront.Handler {
 	return httpfront.HTTP(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, text) }))
 }
 
 // TestRouteRefused checks that a program gets an error for each invalid route, and only for these.
 func TestRouteRefused(t *testing.T) {
-	h := saying("x")
+	h := textHandler("x")
 	for _, tc := range []struct {
 		route httpfront.Route
-		want  string // a part of the complaint; empty for none
+		want  string // a part of the error; empty for none
 	}{
 		{httpfront.Route{Method: "GET", Pattern: "/", Handler: h}, ""},
 		{httpfront.Route{Method: "POST", Pattern: "/", Handler: h}, ""},
@@ -67,13 +67,13 @@ func TestRouteRefused(t *testing.T) {
 		{httpfront.Route{Method: "POST", Pattern: "/taken/x", Handler: h}, ""},
 	} {
 		cfg := httpfront.Default()
-		other := httpfront.Route{Method: "POST", Pattern: "//", Handler: h} // two complaints, or none for lack of the other
+		other := httpfront.Route{Method: "POST", Pattern: "//", Handler: h} // two errors, or none for lack of the other
 		cfg.Routes = []httpfront.Route{
 			{Method: "GET", Pattern: "/taken/{x}", Handler: h}, {Method: "GET", Pattern: "/taken/{x}/y", Handler: h}, tc.route, other, other,
 		}
 		_, err := httpfront.New(cfg, &fakeRooms{})
 		if err == nil || !strings.Contains(err.Error(), "route POST //: there is another route with this method and pattern") {
-			t.Errorf("%s %s: the other complaint is missing: %v", tc.route.Method, tc.route.Pattern, err)
+			t.Errorf("%s %s: the other error is missing: %v", tc.route.Method, tc.route.Pattern, err)
 			continue
 		}
 		name := "route " + tc.route.Method + " " + tc.route.Pattern + ": "
@@ -134,7 +134,7 @@ func TestRoutes(t *testing.T) {
 
 func TestProgramRoot(t *testing.T) {
 	about := func(method, pattern, about string) httpfront.Route {
-		return httpfront.Route{Method: method, Pattern: pattern, Handler: saying("mine"), About: about}
+		return httpfront.Route{Method: method, Pattern: pattern, Handler: textHandler("mine"), About: about}
 	}
 	_, addr := start(t, &fakeRooms{}, withRoutes(about("GET", "/own", "Reads it"), about("PUT", "/own", "Writes it"), about("GET", "/hidden", "")))
 	r := roundTrip(t, addr, get("/", ""))

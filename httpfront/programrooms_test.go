@@ -202,7 +202,7 @@ func TestProgramClosed(t *testing.T) {
 	roundTrip(t, addr, get("/s", ""))
 	<-ended
 	if got := scrape(reg); len(ended) != 0 || !strings.Contains(got, "\nparlor_http_streams 0\n") {
-		t.Errorf("told %d times more; %s", len(ended), got)
+		t.Errorf("Closed was called %d more times; %s", len(ended), got)
 	}
 }
 

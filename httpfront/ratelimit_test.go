@@ -23,7 +23,7 @@ func after(t *testing.T, p *keyedLimiter[int], key int, now time.Time) int {
 	return r.retryAfter
 }
 
-func TestPacer(t *testing.T) {
+func TestRateLimiter(t *testing.T) {
 	p := newKeyedLimiter[int](0.5, 2, prometheus.NewCounter(prometheus.CounterOpts{}))
 	begin := time.Unix(1000, 0)
 	for i, step := range []struct {
@@ -39,7 +39,7 @@ func TestPacer(t *testing.T) {
 	}
 }
 
-func TestPacerBurst(t *testing.T) {
+func TestRateLimiterBurst(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for rate, want := range map[float64]int{0.1: 1, 1: 1, 2.5: 3, 100: 100, math.MaxFloat64: 1000} {
 		p := newKeyedLimiter[int](rate, 0, prometheus.NewCounter(prometheus.CounterOpts{}))
@@ -53,12 +53,12 @@ func TestPacerBurst(t *testing.T) {
 	}
 	var none *keyedLimiter[int]
 	if p := newKeyedLimiter[int](0, 5, nil); p != nil || none.allow(1, now) != nil {
-		t.Error("no rate is a bound")
+		t.Error("the rate 0 limits requests, want no limit")
 	}
 }
 
-// TestPacerForgets uses more keys than the limiter stores.
-func TestPacerForgets(t *testing.T) {
+// TestRateLimiterForgets uses more keys than the limiter stores.
+func TestRateLimiterForgets(t *testing.T) {
 	forgotten := prometheus.NewCounter(prometheus.CounterOpts{Name: "forgotten"})
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(forgotten)
@@ -104,6 +104,6 @@ func TestKeyCounter(t *testing.T) {
 		t.Errorf("counts: %v", counter.counts)
 	}
 	if free := newKeyCounter[string](0); !free.acquire("a", "a", "a") || len(free.counts) != 0 {
-		t.Error("there is a bound without a limit")
+		t.Error("the limit 0 counts streams, want no counting")
 	}
 }

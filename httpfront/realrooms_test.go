@@ -56,17 +56,17 @@ func listen(t *testing.T, addr, target string) (until func(text string) string) 
 // streamsOf returns the id of each user's stream from the list of subscribers.
 func streamsOf(t *testing.T, r reply) map[string]string {
 	t.Helper()
-	var told struct {
+	var reported struct {
 		Subscribers []struct{ ID, User string }
 	}
-	if err := json.Unmarshal(r.body, &told); err != nil || r.status != 200 {
+	if err := json.Unmarshal(r.body, &reported); err != nil || r.status != 200 {
 		t.Fatalf("subscribers: %d %s, %v", r.status, r.body, err)
 	}
 	ids := make(map[string]string)
-	for _, s := range told.Subscribers {
+	for _, s := range reported.Subscribers {
 		ids[s.User] = s.ID
 	}
-	if len(ids) != len(told.Subscribers) {
+	if len(ids) != len(reported.Subscribers) {
 		return nil
 	}
 	return ids
@@ -80,11 +80,11 @@ func TestRealRooms(t *testing.T) {
 	_, addr := start(t, realRooms{sys}, s.guard, func(c *httpfront.Config) {
 		c.OnePerUser, c.Tickets = true, ticket.New(sys)
 	})
-	operator := bear(s.token(grants(everything())))
+	operator := bearerHeader(s.token(grants(everything())))
 	of := func(user string, life time.Duration) claimSet {
 		return claimSet{"sub": user, "exp": time.Now().Add(life).Unix(), "parlor": claimSet{"subscribe": []string{"mine"}}}
 	}
-	one := ticketOf(t, roundTrip(t, addr, post("/ticket?room=mine", bear(s.token(of("bob", time.Hour))), "")))
+	one := ticketOf(t, roundTrip(t, addr, post("/ticket?room=mine", bearerHeader(s.token(of("bob", time.Hour))), "")))
 	bob := listen(t, addr, "/connect?room=mine&client=desk&ticket="+one)
 	listen(t, addr, "/connect?room=mine&token="+s.token(of("eve", time.Hour)))
 

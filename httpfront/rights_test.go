@@ -85,7 +85,7 @@ func TestRights(t *testing.T) {
 			_, addr := start(t, rooms, s.guard, func(c *httpfront.Config) { c.Anonymous = tc.anonymous })
 			header, status, code := "", 401, "token_missing"
 			if tc.grants != nil {
-				header, status, code = bear(s.token(grants(tc.grants))), 403, "forbidden"
+				header, status, code = bearerHeader(s.token(grants(tc.grants))), 403, "forbidden"
 			}
 			for _, a := range asks(header) {
 				before := rooms.reached()
@@ -112,13 +112,13 @@ func TestRights(t *testing.T) {
 	}
 }
 
-// TestForbiddenTellsNothing checks that a client without rights can't find out whether a room or a
+// TestForbiddenRevealsNothing checks that a client without rights can't find out whether a room or a
 // kind exists.
-func TestForbiddenTellsNothing(t *testing.T) {
+func TestForbiddenRevealsNothing(t *testing.T) {
 	s := newSigner(t)
 	rooms := &fakeRooms{}
 	_, addr := start(t, rooms, s.guard)
-	header := bear(s.token(grants(claimSet{"subscribe": []string{"mine"}})))
+	header := bearerHeader(s.token(grants(claimSet{"subscribe": []string{"mine"}})))
 	var first []byte
 	for _, room := range []string{
 		"known", "unknown", idOf("room", "known"), idOf("room", "unknown"), persistence.NewObjectID("room"),
@@ -158,7 +158,7 @@ func TestPrivateKinds(t *testing.T) {
 				})}))
 			header := ""
 			if name == "with tokens" {
-				header = bear(s.token(grants(everything())))
+				header = bearerHeader(s.token(grants(everything())))
 			}
 			reads := []string{
 				get("/connect?room=a&kind="+privateKind, header), get("/events?room=a&kind="+privateKind, header),
@@ -204,10 +204,10 @@ func TestSubscribersAnswer(t *testing.T) {
 	for _, n = range []int{0, 1000, 1001, 20_000} {
 		r := roundTrip(t, addr, get("/rooms/a/subscribers", ""))
 		listed := bytes.Count(r.body, []byte(`"since"`))
-		told := bytes.Contains(r.body, []byte(`"count":`+itoa(n)+`,`))
+		reported := bytes.Contains(r.body, []byte(`"count":`+itoa(n)+`,`))
 		truncated := bytes.HasSuffix(r.body, []byte(`],"truncated":true}`))
-		if r.status != 200 || listed != min(n, 1000) || !told || truncated != (n > 1000) {
-			t.Errorf("%d: %d, %d listed, told %v, truncated %v", n, r.status, listed, told, truncated)
+		if r.status != 200 || listed != min(n, 1000) || !reported || truncated != (n > 1000) {
+			t.Errorf("%d: %d, %d listed, reported %v, truncated %v", n, r.status, listed, reported, truncated)
 		}
 	}
 	raw := "DELETE" + get("/rooms/a/subscribers/m%65?kind=counter", "")[len("GET"):]

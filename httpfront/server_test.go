@@ -62,7 +62,7 @@ func TestPanic(t *testing.T) {
 		t.Errorf("log lacks something: %s", got)
 	}
 	if strings.Contains(got, "s3cr3t") || strings.Contains(got, "payl0ad") {
-		t.Errorf("log tells too much: %s", got)
+		t.Errorf("the log reveals too much: %s", got)
 	}
 	if r := roundTrip(t, addr, get("/health", "")); r.status != 200 {
 		t.Errorf("health: %d", r.status)
@@ -81,7 +81,7 @@ func TestQuiet(t *testing.T) {
 		roundTrip(t, addr, raw)
 	}
 	if strings.Contains(log.String(), "s3cr3t") {
-		t.Errorf("log tells too much: %s", log.String())
+		t.Errorf("the log reveals too much: %s", log.String())
 	}
 }
 
@@ -249,7 +249,7 @@ func TestConfigValidate(t *testing.T) {
 		Origins: []string{"*", "null", "https://a.example/b", "a.example", "https://A_*.example", "https://ok.example"},
 	}.Validate()
 	if err == nil {
-		t.Fatal("nothing to complain about")
+		t.Fatal("the configuration is valid, want an error")
 	}
 	for _, want := range []string{
 		"HeadTimeout", "BodyTimeout", "IdleTimeout", "WriteTimeout", "MaxHead", "MaxBody", "RoomTimeout", "MaxStreamsPerIP", "RetryMin", "MaxConnections",
@@ -257,10 +257,10 @@ func TestConfigValidate(t *testing.T) {
 		`"a/b"`, `""`, `"*"`, `"null"`, `"https://a.example/b"`, `"a.example"`, `"https://A_*.example"`,
 	} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("no complaint about %s: %v", want, err)
+			t.Errorf("no error about %s: %v", want, err)
 		}
 	}
 	if strings.Contains(err.Error(), "ok.example") {
-		t.Errorf("a complaint too many: %v", err)
+		t.Errorf("one error too many: %v", err)
 	}
 }

@@ -25,9 +25,9 @@ func TestKafkaStatus(t *testing.T) {
 	}
 }
 
-// TestReadyTellsOfSinks checks that /ready contains the queues of sinks, and that they do not
+// TestReadyShowsSinks checks that /ready contains the queues of sinks, and that they do not
 // change the status.
-func TestReadyTellsOfSinks(t *testing.T) {
+func TestReadyShowsSinks(t *testing.T) {
 	rooms := &fakeRooms{sinks: []actors.SinkInfo{{Name: "messages", Waiting: 3, Bytes: 99, Failing: 1, Dropped: 2}}}
 	_, addr := start(t, rooms)
 	want := `{"status":"ready","sinks":[{"name":"messages","waiting":3,"bytes":99,"failing":1,"dropped":2}]}`

@@ -74,7 +74,7 @@ func TestTicket(t *testing.T) {
 	c := grants(claimSet{"subscribe": []string{"mine"}})
 	end := time.Now().Add(time.Minute).Unix()
 	c["exp"] = end
-	header := bear(s.token(c))
+	header := bearerHeader(s.token(c))
 
 	one := ticketOf(t, roundTrip(t, here, post("/ticket?room=mine", header, "")))
 	if r := roundTrip(t, there, get("/connect?room=mine&ticket="+one, "")); r.status != 200 {
@@ -123,7 +123,7 @@ func TestTicketsFail(t *testing.T) {
 		context.DeadlineExceeded: {503, "unavailable"},
 	} {
 		_, addr := start(t, &fakeRooms{}, s.guard, func(c *httpfront.Config) { c.Tickets = failing{err} })
-		if r := roundTrip(t, addr, post("/ticket", bear(s.token(grants(everything()))), "")); r.status != want.status || r.code(t) != want.code {
+		if r := roundTrip(t, addr, post("/ticket", bearerHeader(s.token(grants(everything()))), "")); r.status != want.status || r.code(t) != want.code {
 			t.Errorf("%v: issue: %d %s", err, r.status, r.body)
 		}
 		if r := roundTrip(t, addr, get("/connect?ticket=abc", "")); r.status != 200 || !strings.HasPrefix(string(r.body), "retry: ") {
@@ -139,7 +139,7 @@ func TestWithoutTickets(t *testing.T) {
 		"no tickets": s.guard, "no tokens": func(c *httpfront.Config) { c.Tickets = failing{} },
 	} {
 		_, addr := start(t, &fakeRooms{}, tweak)
-		if r := roundTrip(t, addr, post("/ticket", bear(s.token(grants(everything()))), "")); r.status != 404 {
+		if r := roundTrip(t, addr, post("/ticket", bearerHeader(s.token(grants(everything()))), "")); r.status != 404 {
 			t.Errorf("%s: %d %s", name, r.status, r.body)
 		}
 	}

@@ -88,7 +88,7 @@ func ExampleClient_Send() {
 	// Team~207 true
 }
 
-// A token is read anew for each request, so the file can be replaced before the token expires.
+// A token is read again for each request, so the file can be replaced before the token expires.
 func ExampleClient_token() {
 	c := &client.Client{URL: "https://parlor.example.com", Token: func() (string, error) {
 		token, err := os.ReadFile("/run/secrets/parlor.token")

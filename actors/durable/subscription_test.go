@@ -282,7 +282,7 @@ func TestMoreStreamsThanFit(t *testing.T) {
 }
 
 // TestDeletedStreams checks that a subscription forgets a deleted stream if it only matched the pattern, and
-// that the next stream at the path of another one begins anew.
+// that the next stream at the path of another one begins again.
 func TestDeletedStreams(t *testing.T) {
 	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
 		s := subscribing(t, n)

@@ -14,7 +14,7 @@ func TestConfigValidate(t *testing.T) {
 	if err := good.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	for complaint, spoil := range map[string]func(*kafka.Config){
+	for wantError, change := range map[string]func(*kafka.Config){
 		"Brokers is required":     func(c *kafka.Config) { c.Brokers = nil },
 		`"broker" is not`:         func(c *kafka.Config) { c.Brokers = []string{"broker"} },
 		`":9092" is not`:          func(c *kafka.Config) { c.Brokers = []string{":9092"} },
@@ -23,19 +23,19 @@ func TestConfigValidate(t *testing.T) {
 		"Logger is required":      func(c *kafka.Config) { c.Logger = nil },
 		"Probe must not":          func(c *kafka.Config) { c.Probe = -1 },
 		"SASL needs a Mechanism":  func(c *kafka.Config) { c.SASL = kafka.SASL{User: "alice"} },
-		`"PLAIN" is not one`:         func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: "PLAIN", User: "a", Password: "b"} },
+		`"PLAIN" is not one`:      func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: "PLAIN", User: "a", Password: "b"} },
 		"SASL needs User and Pas": func(c *kafka.Config) { c.SASL = kafka.SASL{Mechanism: kafka.MechanismPlain, User: "a"} },
 	} {
 		bad := good
-		spoil(&bad)
-		if err := bad.Validate(); err == nil || !strings.Contains(err.Error(), complaint) {
-			t.Errorf("want %q: %v", complaint, err)
+		change(&bad)
+		if err := bad.Validate(); err == nil || !strings.Contains(err.Error(), wantError) {
+			t.Errorf("want %q: %v", wantError, err)
 		}
 		if p, err := kafka.OpenProducer(kafka.ProducerConfig{Config: bad, Topic: "out"}); err == nil || p != nil {
-			t.Errorf("%s: a producer opened", complaint)
+			t.Errorf("%s: a producer opened", wantError)
 		}
 		if c, err := kafka.OpenConsumer(kafka.ConsumerConfig{Config: bad, Topic: "in"}); err == nil || c != nil {
-			t.Errorf("%s: a consumer opened", complaint)
+			t.Errorf("%s: a consumer opened", wantError)
 		}
 	}
 }
@@ -54,16 +54,16 @@ func TestTopicsValidate(t *testing.T) {
 			t.Errorf("consume %q: %v", topic, err)
 		}
 	}
-	for complaint, c := range map[string]kafka.ConsumerConfig{
+	for wantError, c := range map[string]kafka.ConsumerConfig{
 		"loop for ever":           {Config: cfg, Topic: "x", Produced: "x", Publish: publish},
 		"Publish is required":     {Config: cfg, Topic: "x"},
 		"PublishTimeout must not": {Config: cfg, Topic: "x", Publish: publish, PublishTimeout: -1},
 	} {
-		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), complaint) {
-			t.Errorf("want %q: %v", complaint, err)
+		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), wantError) {
+			t.Errorf("want %q: %v", wantError, err)
 		}
 	}
 	if err := (kafka.ProducerConfig{Config: cfg, Topic: "x", BufferBytes: -1}).Validate(); err == nil {
-		t.Error("a negative buffer is taken")
+		t.Error("a negative buffer is accepted")
 	}
 }

@@ -160,9 +160,9 @@ func TestCloseWhileUnavailable(t *testing.T) {
 	wantNumbered(t, system, 6, "up")
 }
 
-// TestTopicMadeAnew reads two topics with the same name, one after the other. Records of the second
+// TestTopicRecreated reads two topics with the same name, one after the other. Records of the second
 // topic must not be mistaken for those that had the same offsets in the first one.
-func TestTopicMadeAnew(t *testing.T) {
+func TestTopicRecreated(t *testing.T) {
 	system := rooms(t)
 	for _, upTo := range []int{20, 40} {
 		cfg := config(t, brokers(t, kfake.SeedTopics(1, "in")).ListenAddrs()...)

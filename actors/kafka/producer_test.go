@@ -273,9 +273,9 @@ func TestClose(t *testing.T) {
 	}
 }
 
-// TestCloseAway closes a Producer whose broker does not answer. This must not be logged as an
+// TestCloseWithoutBroker closes a Producer whose broker does not answer. This must not be logged as an
 // outage.
-func TestCloseAway(t *testing.T) {
+func TestCloseWithoutBroker(t *testing.T) {
 	cfg, said := config(t, fmt.Sprintf("127.0.0.1:%d", freePort(t))), new(journal)
 	cfg.Logger = slog.New(slog.NewTextHandler(said, nil))
 	p, err := kafka.OpenProducer(kafka.ProducerConfig{Config: cfg, Topic: "out"})

@@ -51,7 +51,7 @@ func TestSecured(t *testing.T) {
 				t.Fatal(err)
 			}
 			wantInOrder(t, read(t, cfg, "out", 3), 1, 3)
-			for name, spoil := range map[string]func(*kafka.Config){
+			for name, change := range map[string]func(*kafka.Config){
 				"wrong password": func(c *kafka.Config) { c.SASL.Password = "wrong-" + password },
 				"no password":    func(c *kafka.Config) { c.SASL = kafka.SASL{} },
 				"no TLS":         func(c *kafka.Config) { c.TLS = nil },
@@ -60,7 +60,7 @@ func TestSecured(t *testing.T) {
 				var log journal
 				bad := cfg
 				bad.Logger = logTo(&log)
-				spoil(&bad)
+				change(&bad)
 				p := produce(t, bad, func(c *kafka.ProducerConfig) { c.Delivery = 100 * time.Millisecond })
 				if err := deliver(t, p, room("a"), messages(4, 4)); err == nil {
 					t.Errorf("%s: it was delivered", name)

@@ -20,8 +20,8 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// insist repeats a delivery until it succeeds, as rooms do.
-func insist(t *testing.T, p *kafka.Producer, key persistence.RoomKey, list []persistence.Record) {
+// deliverWithRetries repeats a delivery until it succeeds, as rooms do.
+func deliverWithRetries(t *testing.T, p *kafka.Producer, key persistence.RoomKey, list []persistence.Record) {
 	t.Helper()
 	wait.Eventually(t, "messages are delivered", func() error { return deliver(t, p, key, list) })
 }
@@ -45,8 +45,8 @@ func TestTopicComesLater(t *testing.T) {
 	if _, err := req.RequestWith(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
-	insist(t, p, room("a"), messages(1, 3))
-	insist(t, p, room("a"), messages(4, 5))
+	deliverWithRetries(t, p, room("a"), messages(1, 3))
+	deliverWithRetries(t, p, room("a"), messages(4, 5))
 	wantInOrder(t, read(t, cfg, "out", 5), 1, 5)
 }
 
@@ -76,15 +76,15 @@ func TestBusy(t *testing.T) {
 	p.Deliver(room("a"), messages(1, 7), func(err error) { done <- err })
 	<-held
 	if err := deliver(t, p, room("b"), messages(1, 4)); !errors.Is(err, actors.ErrSinkBusy) {
-		t.Errorf("more than there is a place for: %v", err)
+		t.Errorf("more than the limit: %v", err)
 	}
 	release()
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	insist(t, p, room("b"), messages(1, 4))
+	deliverWithRetries(t, p, room("b"), messages(1, 4))
 	if n := metric(t, reg, "parlor_kafka_busy_total"); n == 0 {
-		t.Error("what was put off is not counted")
+		t.Error("a delayed delivery is not counted")
 	}
 	if n := metric(t, reg, "parlor_kafka_produced_total"); n != 11 {
 		t.Errorf("%v are delivered", n)
@@ -95,7 +95,7 @@ func TestBusy(t *testing.T) {
 	}
 	for _, f := range families {
 		if f.GetName() == "parlor_kafka_failed_total" {
-			t.Errorf("what was put off counts as failed: %v", f)
+			t.Errorf("a delayed delivery counts as failed: %v", f)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func TestLateAnswer(t *testing.T) {
 	broker := brokers(t, kfake.SeedTopics(1, "out"))
 	cfg := config(t, broker.ListenAddrs()...)
 	p := produce(t, cfg, func(c *kafka.ProducerConfig) { c.Delivery = 300 * time.Millisecond })
-	insist(t, p, room("a"), messages(1, 2))
+	deliverWithRetries(t, p, room("a"), messages(1, 2))
 	held, release := holdBack(broker, kmsg.Produce)
 	done := make(chan error, 1)
 	p.Deliver(room("a"), messages(3, 6), func(err error) { done <- err })
@@ -114,8 +114,8 @@ func TestLateAnswer(t *testing.T) {
 		t.Errorf("the broker holds it back: %v", err)
 	}
 	release()
-	insist(t, p, room("a"), messages(3, 6))
-	insist(t, p, room("a"), messages(7, 9))
+	deliverWithRetries(t, p, room("a"), messages(3, 6))
+	deliverWithRetries(t, p, room("a"), messages(7, 9))
 	wantInOrder(t, read(t, cfg, "out", 9), 1, 9)
 }
 
@@ -125,13 +125,13 @@ func TestBatchRefused(t *testing.T) {
 	broker := brokers(t, kfake.SeedTopics(1, "out"))
 	cfg := config(t, broker.ListenAddrs()...)
 	p := produce(t, cfg, nil)
-	insist(t, p, room("a"), messages(1, 2))
+	deliverWithRetries(t, p, room("a"), messages(1, 2))
 	allow := kafkatest.RefuseProduced(broker)
 	if err := deliver(t, p, room("a"), messages(3, 6)); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		t.Errorf("the broker has refused it: %v", err)
 	}
 	allow()
-	insist(t, p, room("a"), messages(3, 6))
+	deliverWithRetries(t, p, room("a"), messages(3, 6))
 	wantInOrder(t, read(t, cfg, "out", 6), 1, 6)
 }
 
@@ -170,7 +170,7 @@ func TestProducerRefused(t *testing.T) {
 		}
 	}
 	allow()
-	insist(t, p, room("a"), messages(1, 3))
-	insist(t, p, room("a"), messages(4, 6))
+	deliverWithRetries(t, p, room("a"), messages(1, 3))
+	deliverWithRetries(t, p, room("a"), messages(4, 6))
 	wantInOrder(t, read(t, cfg, "out", 6), 1, 6)
 }

@@ -125,13 +125,13 @@ func TestDeliver(t *testing.T) {
 	defer e.mu.Unlock()
 	want := room.ObjectID() + "-1-1 occupied," + room.ObjectID() + "-1-2 vacated"
 	if got := strings.Join(e.ids, ","); e.asked != 4 || got != want {
-		t.Errorf("asked %d times, told %q, want %q", e.asked, got, want)
+		t.Errorf("asked %d times, reported %q, want %q", e.asked, got, want)
 	}
 }
 
-// TestReceiverSetsTheTime checks that a receiver gets no requests during a pause that it has asked
+// TestReceiverAsksForPause checks that a receiver gets no requests during a pause that it has asked
 // for, nor after a 410. After a 410, the events are refused and not sent again.
-func TestReceiverSetsTheTime(t *testing.T) {
+func TestReceiverAsksForPause(t *testing.T) {
 	for name, c := range map[string]struct {
 		status      int
 		after       string

@@ -48,7 +48,7 @@ func TestAutopilot(t *testing.T) {
 		{name: "other store", servers: "a:voter b:voter c:voter:older c", seen: "a1 b1 c1", want: "remove c older"},
 		{name: "other store is added first", servers: "a:voter b:voter c:voter:older", seen: "a1 b1 c1", want: "add c"},
 		{name: "gone for long", servers: "a:voter b:voter c:voter", seen: "a1 b1 -c:gone", want: "remove c"},
-		{name: "said goodbye", servers: "a:voter b:voter c", seen: "a1 b1 -c:left", want: "remove c"},
+		{name: "has left", servers: "a:voter b:voter c", seen: "a1 b1 -c:left", want: "remove c"},
 		{name: "no majority would be left", servers: "a:voter b:voter c:voter d:voter", seen: "a1 -b:gone -c:gone -d:gone"},
 		{name: "two of four are gone", servers: "a:voter b:voter c:voter d:voter", seen: "a1 b1 -c:gone -d:gone", want: "remove c"},
 		{name: "moved voter", servers: "a:voter b:voter:moved", seen: "a1 b1", want: "promote b"},

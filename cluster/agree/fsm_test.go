@@ -90,7 +90,7 @@ func TestMachineRestoresItsSnapshot(t *testing.T) {
 
 func TestValidate(t *testing.T) {
 	check(t, Document{}.Validate())
-	for name, spoil := range map[string]func(*Document){
+	for name, change := range map[string]func(*Document){
 		"no cluster":       func(d *Document) { d.Cluster = "" },
 		"no replicas":      func(d *Document) { d.Replicas = 0 },
 		"no rings":         func(d *Document) { d.Rings = nil },
@@ -105,7 +105,7 @@ func TestValidate(t *testing.T) {
 		"versions go back": func(d *Document) { d.Rings = append(d.Rings, d.Rings[0]) },
 	} {
 		d := first(t)
-		spoil(&d)
+		change(&d)
 		if err := d.Validate(); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%s: %v", name, err)
 		}

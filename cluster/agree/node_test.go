@@ -102,7 +102,7 @@ func leader(t *testing.T, heartbeat time.Duration) *Node {
 	return nil
 }
 
-// TestElect checks that a server which is told to does not wait for the end of a heartbeat.
+// TestElect checks that after Elect a server does not wait for the end of a heartbeat.
 func TestElect(t *testing.T) {
 	var nodes []*Node
 	var servers []Server
@@ -127,9 +127,9 @@ func TestElect(t *testing.T) {
 	}
 }
 
-// TestEveryQuestionIsAnsweredWhenTheNodeCloses closes the node while many goroutines send requests
+// TestCloseEndsAllRequests closes the node while many goroutines send requests
 // to Raft.
-func TestEveryQuestionIsAnsweredWhenTheNodeCloses(t *testing.T) {
+func TestCloseEndsAllRequests(t *testing.T) {
 	for name, ask := range map[string]func(*Node) error{
 		"verify":   (*Node).Verify,
 		"catch":    (*Node).Barrier,
@@ -165,9 +165,9 @@ func TestEveryQuestionIsAnsweredWhenTheNodeCloses(t *testing.T) {
 	}
 }
 
-// TestVoterThatGoesOwesAnAnswer removes the voter whose answer a verification needs. The leader
+// TestRequestEndsWhenVoterIsRemoved removes the voter whose answer a verification needs. The leader
 // continues without it, and Raft never answers.
-func TestVoterThatGoesOwesAnAnswer(t *testing.T) {
+func TestRequestEndsWhenVoterIsRemoved(t *testing.T) {
 	a := leader(t, defaultHeartbeat)
 	a.answerTimeout = time.Second
 	var gate sync.RWMutex
@@ -197,9 +197,9 @@ func TestVoterThatGoesOwesAnAnswer(t *testing.T) {
 	check(t, b.Close())
 }
 
-// TestLeaderWhoseDiskHangsLeadsNoMore lets a write of the leader hang. The other two must agree on
+// TestLeaderWithHangingDiskStepsDown lets a write of the leader hang. The other two must agree on
 // changes without it.
-func TestLeaderWhoseDiskHangsLeadsNoMore(t *testing.T) {
+func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
 	nodes := three(t)
 	leads := func(but *Node) (leader *Node) {
 		wait.Until(t, "a node leads", func() bool {

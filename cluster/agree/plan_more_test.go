@@ -11,7 +11,7 @@ import (
 	"github.com/parlor-sse/parlor/cluster/agree"
 )
 
-func TestPlanWritesDownNewAddresses(t *testing.T) {
+func TestPlanUpdatesAddresses(t *testing.T) {
 	d := document(t, "a1 b1 c1", "a1 b1")
 	d.Rings[1].Version, d.Rings[1].Placed = 2, 2
 	o := observation(t, "a1 b1 -c:dead")
@@ -46,9 +46,9 @@ func TestPlanRefusesTooManyRings(t *testing.T) {
 	}
 }
 
-// TestCatchingUpBesideTheSameHolders checks that a learner's report for an older ring counts only
+// TestCaughtUpCountsForTheSameHolders checks that a learner's report for an older ring counts only
 // if the holders were the same.
-func TestCatchingUpBesideTheSameHolders(t *testing.T) {
+func TestCaughtUpCountsForTheSameHolders(t *testing.T) {
 	d := document(t, "a1 b1:learner", "a1 b1:learner f1:front")
 	d.Rings = d.Rings[1:]
 	for version, want := range map[uint64]agree.Reason{1: agree.ReasonPromote, 2: agree.ReasonPromote, 3: agree.ReasonNone} {
@@ -78,7 +78,7 @@ func TestReports(t *testing.T) {
 		{"of the ring before", "b", 1, 2, true, false},
 		{"of a ring to come", "a", 3, 1, false, false},
 		{"one that was removed", "c", 2, 1, true, false},
-		{"a stranger", "x", 2, 1, false, false},
+		{"an unknown node", "x", 2, 1, false, false},
 		{"nothing", "a", 0, 1, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -179,16 +179,16 @@ func accountedFor(stand []int, replicas, trusted, silent int) bool {
 	return true
 }
 
-// TestPlanComesToRest simulates random events in a cluster. The document must always be valid, and
+// TestPlanConverges simulates random events in a cluster. The document must always be valid, and
 // some node must always have the rooms. When all nodes are back and have reported, there must be
 // one ring in which all of them are full members.
-func TestPlanComesToRest(t *testing.T) {
+func TestPlanConverges(t *testing.T) {
 	for seed := range uint64(500) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { wander(t, rand.New(rand.NewPCG(seed, 1))) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomChanges(t, rand.New(rand.NewPCG(seed, 1))) })
 	}
 }
 
-func wander(t *testing.T, random *rand.Rand) {
+func randomChanges(t *testing.T, random *rand.Rand) {
 	names := strings.Split("abcdef", "")
 	d := document(t, "a1 b1 c1")
 	o := observation(t, "a1 b1 c1")
@@ -249,6 +249,6 @@ func wander(t *testing.T, random *rand.Rand) {
 		}
 	}
 	if len(d.Rings) != 1 || len(d.Last().Holders()) != len(names) || slices.ContainsFunc(d.Last().Members, func(m agree.Member) bool { return m.Life != lives[m.Name] }) {
-		t.Fatalf("came to rest at %s, lives %v", rings(d), lives)
+		t.Fatalf("converged at %s, lives %v", rings(d), lives)
 	}
 }

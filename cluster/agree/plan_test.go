@@ -82,7 +82,7 @@ func TestPlanDead(t *testing.T) {
 		{name: "one dead", rings: "a1 b1 c1", seen: "a1 b1 -c:dead", reason: "dead", want: "1: a1 b1 c1 | 2: a1 b1", nodes: "c"},
 		{name: "not yet dead", rings: "a1 b1 c1", seen: "a1 b1 -c:away"},
 		{name: "crash is proven", rings: "a1 b1 c1", seen: "a1 b1 -c:crashed", reason: "dead", want: "1: a1 b1 c1 | 2: a1 b1"},
-		{name: "said goodbye", rings: "a1 b1 c1", seen: "a1 b1 -c:left", reason: "dead", want: "1: a1 b1 c1 | 2: a1 b1"},
+		{name: "has left", rings: "a1 b1 c1", seen: "a1 b1 -c:left", reason: "dead", want: "1: a1 b1 c1 | 2: a1 b1"},
 		{name: "nothing known", rings: "a1 b1 c1", seen: "a1 b1"},
 		{name: "two at once", rings: "a1 b1 c1 d1 e1", seen: "a1 b1 c1 -d:dead -e:crashed", reason: "dead", want: "1: a1 b1 c1 d1 e1 | 2: a1 b1 c1", nodes: "d e"},
 		{name: "never seen, new leader", rings: "a1 b1 c1", seen: "a1 b1 -c:unseen", led: 4 * time.Second},
@@ -111,7 +111,7 @@ func TestPlanRestarted(t *testing.T) {
 		{name: "but not for long", rings: "a1 b1 c1", seen: "a2 b2 -c:new", led: 2 * time.Second, reason: "restarted", want: "1: a1 b1 c1 | 2: a2 b2 c1"},
 		{name: "and not if all are here", rings: "a1 b1 c1", seen: "a2 b2 c1", led: 1, reason: "restarted", want: "1: a1 b1 c1 | 2: a2 b2 c1"},
 		{name: "the third comes late", rings: "a1 b1 c1 | a2 b2 c1", seen: "a2 b2 c2", reason: "restarted", want: "1: a1 b1 c1 | 2: a2 b2 c1 | 3: a2 b2 c2:learner"},
-		{name: "learner begins anew", rings: "a1 b1:learner", seen: "a1 b2", reason: "restarted", want: "1: a1 b1:learner | 2: a1 b2:learner"},
+		{name: "learner begins again", rings: "a1 b1:learner", seen: "a1 b2", reason: "restarted", want: "1: a1 b1:learner | 2: a1 b2:learner"},
 		{name: "learners count for nothing", rings: "a1 b1:learner c1:learner", seen: "a1 b2 c2", reason: "restarted", want: "1: a1 b1:learner c1:learner | 2: a1 b2:learner c2:learner"},
 		{name: "front", rings: "a1 f1:front", seen: "a1 f2:front", reason: "restarted", want: "1: a1 f1:front | 2: a1 f2:front"},
 		{name: "dead goes first", rings: "a1 b1 c1", seen: "a1 b2 -c:dead", reason: "dead", want: "1: a1 b1 c1 | 2: a1 b1"},
@@ -144,7 +144,7 @@ func TestPlanJoin(t *testing.T) {
 		{name: "several at once", rings: "b1", seen: "b1 a1 f1:front c1", reason: "join", want: "1: b1 | 2: a1:learner b1 c1:learner f1:front", nodes: "a c f"},
 		{name: "waits for hand-over", rings: "a1 b1 c1 | a1 b1", seen: "a1 b1 d1"},
 		{name: "front does not", rings: "a1 b1 c1 | a1 b1", seen: "a1 b1 f1:front", reason: "join", want: "1: a1 b1 c1 | 2: a1 b1 | 3: a1 b1 f1:front"},
-		{name: "whoever is leaving does not join", rings: "a1 b1", seen: "a1 b1 c1:leaving"},
+		{name: "a node that is leaving does not join", rings: "a1 b1", seen: "a1 b1 c1:leaving"},
 		{name: "first holder has nothing to learn", rings: "f1:front", seen: "f1:front a1 b1", reason: "join", want: "1: f1:front | 2: a1 b1 f1:front"},
 		{name: "removed one comes back", rings: "a1 b1", seen: "a1 b1 c2", reason: "join", want: "1: a1 b1 | 2: a1 b1 c2:learner"},
 	})
@@ -205,7 +205,7 @@ func TestPlanLost(t *testing.T) {
 	})
 }
 
-func TestPlanRelievesMembersInTrouble(t *testing.T) {
+func TestPlanRemovesMembersInTrouble(t *testing.T) {
 	for _, c := range []planCase{
 		{name: "one of three", rings: "a1 b1 c1", seen: "a1 b1 -c:trouble", reason: agree.ReasonTrouble, want: "1: a1 b1 c1 | 2: a1 b1", nodes: "c"},
 		{name: "of two both are needed", rings: "a1 b1", seen: "a1 -b:trouble", reason: agree.ReasonNone},

@@ -147,21 +147,21 @@ func TestStoreIsOpenOnce(t *testing.T) {
 	}
 }
 
-func TestStoreTellsThatItIsBroken(t *testing.T) {
-	var told error
-	s, err := openStore(t.TempDir(), func(err error) { told = err })
+func TestStoreReportsFailedWrite(t *testing.T) {
+	var reported error
+	s, err := openStore(t.TempDir(), func(err error) { reported = err })
 	check(t, err)
 	defer s.Close()
-	if err := s.Set(nil, []byte("x")); err == nil || told == nil {
-		t.Fatalf("write without a key: %v, told %v", err, told)
+	if err := s.Set(nil, []byte("x")); err == nil || reported == nil {
+		t.Fatalf("write without a key: %v, reported %v", err, reported)
 	}
 }
 
-func TestStoreOfSomethingElse(t *testing.T) {
+func TestStoreRefusesOtherFile(t *testing.T) {
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, storeFile), bytes.Repeat([]byte("no database "), 4096), 0o600))
 	if _, err := openStore(dir, nil); err == nil {
-		t.Fatal("opened what is no database")
+		t.Fatal("opened a file that is no database")
 	}
 }
 

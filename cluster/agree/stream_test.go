@@ -27,9 +27,9 @@ func (c *callers) Accept() (net.Conn, string, error) {
 	return next.conn, next.server, nil
 }
 
-// TestNobodyIsAnsweredForAnotherServer connects to a server with the id that its node had before
+// TestConnectionToAnotherServerIsClosed connects to a server with the id that its node had before
 // its disk was emptied.
-func TestNobodyIsAnsweredForAnotherServer(t *testing.T) {
+func TestConnectionToAnotherServerIsClosed(t *testing.T) {
 	former, formerEnd := net.Pipe()
 	now, nowEnd := net.Pipe()
 	defer now.Close()
@@ -39,7 +39,7 @@ func TestNobodyIsAnsweredForAnotherServer(t *testing.T) {
 		t.Fatalf("accepted %v, %v", c, err)
 	}
 	if _, err := former.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-		t.Errorf("who called the former server is kept waiting: %v", err)
+		t.Errorf("the connection to the former server stays open: %v", err)
 	}
 	if _, err := s.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("accepted after the end: %v", err)

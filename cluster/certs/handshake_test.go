@@ -171,7 +171,7 @@ func TestServerRefuses(t *testing.T) {
 	}
 }
 
-func TestPeerNameOfNobody(t *testing.T) {
+func TestPeerNameWithoutCertificate(t *testing.T) {
 	for name, state := range map[string]tls.ConnectionState{
 		"no handshake":   {},
 		"no certificate": {HandshakeComplete: true},

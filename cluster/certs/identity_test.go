@@ -39,10 +39,10 @@ func TestLoad(t *testing.T) {
 func TestLoadRefuses(t *testing.T) {
 	a, foreign := authority(t), authority(t)
 	for _, tc := range []struct {
-		name  string
-		spoil func(f *nodeFiles)
-		want  error
-		file  func(f nodeFiles) string
+		name   string
+		change func(f *nodeFiles)
+		want   error
+		file   func(f nodeFiles) string
 	}{
 		{"for another node", func(f *nodeFiles) { f.issue(t, a, "n2", time.Now()) }, certs.ErrName, cert},
 		{"for two nodes", func(f *nodeFiles) {
@@ -71,7 +71,7 @@ func TestLoadRefuses(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			f := node(t, a, "n1")
-			tc.spoil(&f)
+			tc.change(&f)
 			id, err := certs.Load(f.cert, f.key, f.ca, "n1")
 			if id != nil || !errors.Is(err, tc.want) {
 				t.Fatalf("got %v, %v, want %v", id, err, tc.want)
@@ -133,9 +133,9 @@ func TestCertificatesAreReplaced(t *testing.T) {
 	}
 }
 
-// TestReplacementIsJudged checks that the old certificate remains in use until the new files are
+// TestReplacementIsChecked checks that the old certificate remains in use until the new files are
 // valid.
-func TestReplacementIsJudged(t *testing.T) {
+func TestReplacementIsChecked(t *testing.T) {
 	a := authority(t)
 	f, old := node(t, a, "n1"), node(t, a, "n1")
 	id := f.load(t, "n1")
@@ -153,7 +153,7 @@ func TestReplacementIsJudged(t *testing.T) {
 		t.Errorf("half of a replacement: %v", err)
 	}
 	if err := id.Refresh(); !errors.Is(err, certs.ErrKeyMismatch) {
-		t.Errorf("half of a replacement is complained of once only: %v", err)
+		t.Errorf("half of a replacement is reported only once: %v", err)
 	}
 	write(t, f.key, content(t, old.key))
 	if err := id.Refresh(); err != nil || serves().Equal(inUse) {

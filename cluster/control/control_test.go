@@ -140,7 +140,7 @@ func TestHoldEndsWithItsContext(t *testing.T) {
 	<-done
 }
 
-func TestStrangers(t *testing.T) {
+func TestUntrustedNodes(t *testing.T) {
 	ca := clustertest.NewAuthority(t)
 	b := open(t, "b", ca.Issue("b"))
 	at := b.Addr().String()

@@ -147,11 +147,11 @@ func (w *world) clusters() map[string]int {
 func (w *world) run(what string) {
 	w.t.Helper()
 	for range 1000 {
-		settled := true
+		finished := true
 		for _, n := range w.nodes {
-			settled = !n.up || n.step() && settled
+			finished = !n.up || n.step() && finished
 		}
-		if settled {
+		if finished {
 			return
 		}
 		w.now = w.now.Add(200 * time.Millisecond)
@@ -217,8 +217,8 @@ func TestMoreThanExpectedJoin(t *testing.T) {
 	}
 }
 
-// TestProposerGivesUpOnTheDead removes a member of a proposal. The proposer must make a new one.
-func TestProposerGivesUpOnTheDead(t *testing.T) {
+// TestProposerGivesUpWhenMemberDies removes a member of a proposal. The proposer must make a new one.
+func TestProposerGivesUpWhenMemberDies(t *testing.T) {
 	w := newWorld(t, 1, 3, "a", "b", "c", "d")
 	for _, name := range []string{"a", "b", "c"} {
 		w.node(name).start()
@@ -248,7 +248,7 @@ func TestBoundUntilReleased(t *testing.T) {
 	for range 50 {
 		w.now = w.now.Add(time.Second)
 		if b.step() || b.record.Accepted().Cluster != "x" {
-			t.Fatal("b broke its word")
+			t.Fatal("b dropped the proposal that it had accepted")
 		}
 	}
 	a.up = true
@@ -259,7 +259,7 @@ func TestBoundUntilReleased(t *testing.T) {
 	}
 }
 
-func TestRecordIsANodes(t *testing.T) {
+func TestRecordBelongsToOneNode(t *testing.T) {
 	w := newWorld(t, 1, 1, "a")
 	n := w.node("a")
 	n.start()

@@ -52,7 +52,7 @@ func TestMetaOfLaterVersions(t *testing.T) {
 	}
 }
 
-func TestMetaThatIsNone(t *testing.T) {
+func TestMalformedMeta(t *testing.T) {
 	valid := gossip.AppendMeta(nil, gossip.Meta{Cluster: "c", Life: 1 << 40})
 	number := func(field protowire.Number, n uint64) []byte {
 		return protowire.AppendVarint(protowire.AppendTag([]byte{1}, field, protowire.VarintType), n)

@@ -28,8 +28,8 @@ func (n *node) conflict() *gossip.ConflictError {
 	return c
 }
 
-// unaware ends the test if there was a conflict.
-func (n *node) unaware() {
+// wantNoConflict ends the test if there was a conflict.
+func (n *node) wantNoConflict() {
 	n.t.Helper()
 	select {
 	case err := <-n.Conflict():
@@ -38,7 +38,7 @@ func (n *node) unaware() {
 	}
 }
 
-func TestTheLaterOfTwoNamesakesGivesWay(t *testing.T) {
+func TestLaterNodeWithSameNameStops(t *testing.T) {
 	a, b, c := trio(t, nil)
 	cfg := config("c", a.Address())
 	cfg.Meta.Started = 2
@@ -52,9 +52,9 @@ func TestTheLaterOfTwoNamesakesGivesWay(t *testing.T) {
 		t.Errorf("got %s", text)
 	}
 	c.counts("conflicts_total", "", 1)
-	c.unaware()
+	c.wantNoConflict()
 
-	// Its leave must not be taken for that of its namesake.
+	// Its leave must not be taken for that of the node with the same name.
 	if err := later.Leave(wait.Timeout); err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func TestTheLaterOfTwoNamesakesGivesWay(t *testing.T) {
 	}
 }
 
-// TestANamesakeThatIsNotAdmitted finds the conflict in an exchange that the other node refuses.
-func TestANamesakeThatIsNotAdmitted(t *testing.T) {
+// TestRefusedNodeWithSameName finds the conflict in an exchange that the other node refuses.
+func TestRefusedNodeWithSameName(t *testing.T) {
 	foreign := func(cluster string) func(gossip.Peer) error {
 		return func(p gossip.Peer) error {
 			if p.Meta.Cluster != cluster {
@@ -99,11 +99,11 @@ func TestANamesakeThatIsNotAdmitted(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	later.sees("c")
-	c.unaware()
+	c.wantNoConflict()
 }
 
-// TestNamesakesInTwoHalves connects two halves of a cluster, each with a node of the same name.
-func TestNamesakesInTwoHalves(t *testing.T) {
+// TestSameNameAcrossPartition connects two halves of a cluster, each with a node of the same name.
+func TestSameNameAcrossPartition(t *testing.T) {
 	a := open(t, config("a"))
 	first := open(t, config("x", a.Address()))
 	a.sees("a", "x")
@@ -125,5 +125,5 @@ func TestNamesakesInTwoHalves(t *testing.T) {
 		n.sees("a", "b", "c", "x")
 		wait.Until(t, "x is the first one everywhere", func() bool { p, _ := n.peer("x"); return p.Address() == first.Address() })
 	}
-	first.unaware()
+	first.wantNoConflict()
 }

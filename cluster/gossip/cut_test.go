@@ -109,7 +109,7 @@ func TestASuspectRefutes(t *testing.T) {
 		}
 	}
 	if c.log.lines("other nodes believed that this one was dead") != 1 {
-		t.Error("not a line about it")
+		t.Error("the log has no line about it")
 	}
 }
 

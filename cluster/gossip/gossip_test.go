@@ -99,7 +99,7 @@ func TestARestartAfterALeave(t *testing.T) {
 	again.Close()
 	a.sees("a", "b")
 	if d, _ := a.gone("c"); d.Left {
-		t.Error("the farewell of the old incarnation is held for that of the new one")
+		t.Error("the leave of the old process counts for the new one")
 	}
 }
 
@@ -181,7 +181,7 @@ func TestMetadataSpreads(t *testing.T) {
 	}
 }
 
-func TestChangedTellsOfEveryChange(t *testing.T) {
+func TestChangedReportsEveryChange(t *testing.T) {
 	a := open(t, config("a"))
 	for len(a.Changed()) > 0 {
 		<-a.Changed()
@@ -239,7 +239,7 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 	everywhere.Logger = a.quiet()
 	if g, err := gossip.Open(everywhere); err == nil {
 		g.Close()
-		t.Error("an address was advertised that is none")
+		t.Error("an invalid address was advertised")
 	} else {
 		t.Log(err)
 	}

@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/parlor-sse/parlor/cluster/clustertest/leaks"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cluster/gossip"
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 func TestMain(m *testing.M) { leaks.Main(m) }
@@ -21,7 +22,7 @@ func TestMain(m *testing.M) { leaks.Main(m) }
 type node struct {
 	*gossip.Gossip
 	t        *testing.T
-	log      *logBook
+	log      *logBuffer
 	registry *prometheus.Registry
 }
 
@@ -38,7 +39,7 @@ func config(name string, join ...string) gossip.Config {
 // open opens a node. It is closed at the end of the test.
 func open(t *testing.T, cfg gossip.Config) *node {
 	t.Helper()
-	n := &node{t: t, log: new(logBook), registry: prometheus.NewRegistry()}
+	n := &node{t: t, log: new(logBuffer), registry: prometheus.NewRegistry()}
 	cfg.Logger = slog.New(slog.NewTextHandler(n.log, nil))
 	cfg.Registerer = n.registry
 	g, err := gossip.Open(cfg)
@@ -138,26 +139,26 @@ func (n *node) count(metric, label string) float64 {
 	return 0
 }
 
-// logBook records the log.
-type logBook struct {
+// logBuffer records the log.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *logBook) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
-func (l *logBook) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
 }
 
 // lines returns the number of lines that contain part.
-func (l *logBook) lines(part string) int {
+func (l *logBuffer) lines(part string) int {
 	n := 0
 	for line := range strings.Lines(l.String()) {
 		if strings.Contains(line, part) {

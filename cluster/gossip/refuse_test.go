@@ -13,8 +13,8 @@ import (
 	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
-// TestStrangersAreRefused checks that both sides count each refusal, but log it only once.
-func TestStrangersAreRefused(t *testing.T) {
+// TestForeignNodesAreRefused checks that both sides count each refusal, but log it only once.
+func TestForeignNodesAreRefused(t *testing.T) {
 	one, two := gossip.NewKey(), gossip.NewKey()
 	key := func(k []byte) func(*gossip.Config) {
 		return func(cfg *gossip.Config) { cfg.Keys = [][]byte{k} }
@@ -110,7 +110,7 @@ func (rawDelegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (rawDelegate) LocalState(bool) []byte          { return nil }
 func (rawDelegate) MergeRemoteState([]byte, bool)   {}
 
-func TestPeersThatMakeNoSense(t *testing.T) {
+func TestMalformedPeers(t *testing.T) {
 	good := gossip.AppendMeta(nil, gossip.Meta{Started: 1})
 	tests := []struct {
 		name, node string
@@ -127,7 +127,7 @@ func TestPeersThatMakeNoSense(t *testing.T) {
 			mc := memberlist.DefaultLocalConfig()
 			mc.Name, mc.Label, mc.BindAddr, mc.BindPort = tt.node, "test", "127.0.0.1", 0
 			mc.Delegate = rawDelegate{meta: tt.meta}
-			mc.LogOutput = new(logBook)
+			mc.LogOutput = new(logBuffer)
 			raw, err := memberlist.Create(mc)
 			if err != nil {
 				t.Fatal(err)

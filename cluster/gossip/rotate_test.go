@@ -42,7 +42,7 @@ func TestKeysRotate(t *testing.T) {
 	}
 	for _, n := range all {
 		if n.count("deaths_total", "") > 0 || n.count("refused_total", "key") > 0 {
-			t.Error("somebody was not understood")
+			t.Error("a node could not decrypt gossip during the rotation")
 		}
 	}
 	cfg := config("d", a.Address())
@@ -69,7 +69,7 @@ func TestSetKeysTakesAFileAsItChanges(t *testing.T) {
 	open(t, cfg).sees("a", "b", "c", "d")
 }
 
-func TestKeysThatCannotBe(t *testing.T) {
+func TestInvalidKeys(t *testing.T) {
 	one, two := gossip.NewKey(), gossip.NewKey()
 	cfg := config("a")
 	cfg.Keys = [][]byte{one}

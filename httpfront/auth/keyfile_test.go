@@ -178,8 +178,8 @@ func TestExposedFiles(t *testing.T) {
 	}
 }
 
-// TestKeysHide prints a key with all formats. None may show it.
-func TestKeysHide(t *testing.T) {
+// TestKeysAreNotPrinted prints a key with all formats. None may show it.
+func TestKeysAreNotPrinted(t *testing.T) {
 	key := secretKey(t, "main")
 	var text []byte
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {

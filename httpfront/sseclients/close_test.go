@@ -64,8 +64,8 @@ func TestCloseDoesNotWaitForSlowClients(t *testing.T) {
 	})
 }
 
-// TestCloseAmongEverything closes a manager while other goroutines call all its methods.
-func TestCloseAmongEverything(t *testing.T) {
+// TestCloseDuringOtherCalls closes a manager while other goroutines call all its methods.
+func TestCloseDuringOtherCalls(t *testing.T) {
 	fronts(t, nil, func(t *testing.T, f *front) {
 		f.connect("clientId=a")
 		var users sync.WaitGroup

@@ -59,7 +59,7 @@ func TestRemoveEndsAllOfAKey(t *testing.T) {
 			t.Error("there was no client a")
 		}
 		if f.RemoveClient("a") || f.RemoveClient("nobody") {
-			t.Error("a client was removed that there is not")
+			t.Error("a client was removed that does not exist")
 		}
 		older.expectEnd()
 		newer.expectEnd()

@@ -115,7 +115,7 @@ func TestFull(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		_ = first.conn.Close()
-		wait.Until(t, "there is a place again", func() bool { return f.Stats().Streams == 1 })
+		wait.Until(t, "a stream fits again", func() bool { return f.Stats().Streams == 1 })
 		f.connect("clientId=b")
 	})
 }

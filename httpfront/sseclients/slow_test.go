@@ -12,9 +12,9 @@ import (
 // kilobyte is padding for large events.
 var kilobyte = strings.Repeat("x", 1000)
 
-// TestSlowClientIsCut has three clients, one of which does not read. The other two get all events,
+// TestSlowClientIsDisconnected has three clients, one of which does not read. The other two get all events,
 // before and after its stream is closed.
-func TestSlowClientIsCut(t *testing.T) {
+func TestSlowClientIsDisconnected(t *testing.T) {
 	fronts(t, func(c *Config) { c.QueueEvents = 16 }, func(t *testing.T, f *front) {
 		slow := f.connect("clientId=slow")
 		_ = slow.conn.SetReadBuffer(4 << 10)
@@ -29,7 +29,7 @@ func TestSlowClientIsCut(t *testing.T) {
 				p.expectEvent(id, strconv.Quote(kilobyte))
 			}
 		}
-		wait.Until(t, "the slow one is cut", func() bool {
+		wait.Until(t, "the slow client is disconnected", func() bool {
 			deliver()
 			meanwhile++
 			ended := f.Stats().Ended

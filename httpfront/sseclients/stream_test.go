@@ -95,7 +95,7 @@ func TestClientLeaves(t *testing.T) {
 	})
 }
 
-func TestClientSpeaks(t *testing.T) {
+func TestClientSendsData(t *testing.T) {
 	fronts(t, nil, func(t *testing.T, f *front) {
 		p := f.connect("clientId=a")
 		p.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -119,7 +119,7 @@ func TestPipelined(t *testing.T) {
 				}
 			}
 		}
-		wait.Until(t, "no place is lost", func() bool { return f.Stats().Streams == 0 })
+		wait.Until(t, "no stream stays counted", func() bool { return f.Stats().Streams == 0 })
 	})
 }
 

@@ -13,9 +13,9 @@ import (
 
 // listener is a client on a pipe, for tests with a simulated clock.
 type listener struct {
-	mu    sync.Mutex
-	heard bytes.Buffer // guarded by mu
-	ended time.Time    // guarded by mu
+	mu       sync.Mutex
+	received bytes.Buffer // guarded by mu
+	ended    time.Time    // guarded by mu
 }
 
 func listen(t *testing.T, m *Manager, key string, ttl time.Duration) *listener {
@@ -31,7 +31,7 @@ func listen(t *testing.T, m *Manager, key string, ttl time.Duration) *listener {
 		for {
 			n, err := here.Read(buf)
 			l.mu.Lock()
-			l.heard.Write(buf[:n])
+			l.received.Write(buf[:n])
 			if err != nil {
 				l.ended = time.Now()
 			}
@@ -46,13 +46,13 @@ func listen(t *testing.T, m *Manager, key string, ttl time.Duration) *listener {
 }
 
 // lasted returns what the client has received, and how long its stream lasted, or 0 if it is open.
-func (l *listener) lasted(start time.Time) (heard string, ended time.Duration) {
+func (l *listener) lasted(start time.Time) (received string, ended time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ended.IsZero() {
-		return l.heard.String(), 0
+		return l.received.String(), 0
 	}
-	return l.heard.String(), l.ended.Sub(start)
+	return l.received.String(), l.ended.Sub(start)
 }
 
 // openInBubble returns a manager whose goroutines do not wait in the kernel, so that the simulated
@@ -98,8 +98,8 @@ func TestExpiry(t *testing.T) {
 		time.Sleep(46 * time.Second)
 		synctest.Wait()
 		for i, tc := range cases {
-			if heard, lasted := clients[i].lasted(start); lasted != tc.lasted || heard != "head\n" {
-				t.Errorf("%s: lasted %v, want %v; heard %q", tc.key, lasted, tc.lasted, heard)
+			if received, lasted := clients[i].lasted(start); lasted != tc.lasted || received != "head\n" {
+				t.Errorf("%s: lasted %v, want %v; received %q", tc.key, lasted, tc.lasted, received)
 			}
 		}
 		if s := m.Stats(); s.Clients != 3 || s.Streams != 3 || s.Ended["expired"] != 3 {
@@ -122,8 +122,8 @@ func TestExpiryHandsTheKeyBack(t *testing.T) {
 			t.Error(err)
 		}
 		synctest.Wait()
-		if heard, _ := older.lasted(time.Now()); heard != "head\nid: 1\nevent: e\ndata: 1\n\n" {
-			t.Errorf("heard %q", heard)
+		if received, _ := older.lasted(time.Now()); received != "head\nid: 1\nevent: e\ndata: 1\n\n" {
+			t.Errorf("received %q", received)
 		}
 	})
 }
@@ -148,8 +148,8 @@ func TestHeartbeat(t *testing.T) {
 			busy:     "head\nid: 1\nevent: e\ndata: 1\n\n:heartbeat\n:heartbeat\n",
 			late:     "head\n",
 		} {
-			if heard, _ := l.lasted(time.Now()); heard != want {
-				t.Errorf("heard %q, want %q", heard, want)
+			if received, _ := l.lasted(time.Now()); received != want {
+				t.Errorf("received %q, want %q", received, want)
 			}
 		}
 	})

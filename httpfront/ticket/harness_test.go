@@ -61,8 +61,8 @@ func alone(t *testing.T, life time.Duration, limit int) *actors.System {
 	return open(t, memory(), newKind(life, life, limit), func(*actors.Config) {})
 }
 
-// fleet starts three nodes of the same ring.
-func fleet(t *testing.T) []*actors.System {
+// threeNodes starts three nodes of the same ring.
+func threeNodes(t *testing.T) []*actors.System {
 	t.Helper()
 	names := []string{"a", "b", "c"}
 	netw := clustertest.New(t, nil, names...)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/actorstest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/httpfront/auth"
 	"github.com/parlor-sse/parlor/persistence"
@@ -27,7 +28,7 @@ func isInvalid(err error) bool {
 	return errors.As(err, &no) && no.Reason == invalid
 }
 
-func TestTicketIsGoodOnce(t *testing.T) {
+func TestTicketIsValidOnce(t *testing.T) {
 	tickets := New(alone(t, httpfront.TicketLife, maxTickets))
 	for name, c := range map[string]*auth.Claims{
 		"default kind": claims("ann"),
@@ -80,7 +81,7 @@ func TestLastingTicket(t *testing.T) {
 	}, Kind())
 }
 
-func TestTicketsThatThereAreNot(t *testing.T) {
+func TestUnknownTickets(t *testing.T) {
 	tickets := New(alone(t, httpfront.TicketLife, maxTickets))
 	ticket, err := tickets.Issue(within(t), claims("ann"))
 	if err != nil {
@@ -101,10 +102,10 @@ func TestTicketsThatThereAreNot(t *testing.T) {
 	}
 }
 
-// TestTicketIsGoodOnceAmongMany redeems the same ticket many times at once, at three nodes. Exactly
+// TestTicketIsValidOnceConcurrently redeems the same ticket many times at once, at three nodes. Exactly
 // one attempt succeeds.
-func TestTicketIsGoodOnceAmongMany(t *testing.T) {
-	nodes := fleet(t)
+func TestTicketIsValidOnceConcurrently(t *testing.T) {
+	nodes := threeNodes(t)
 	tickets := New(nodes[0])
 	for range 5 {
 		var ticket string
@@ -150,29 +151,21 @@ func storedBytes(t *testing.T, sys *actors.System, ticket string) int {
 	return info.StoredBytes
 }
 
-func TestLateTicketsAreForgotten(t *testing.T) {
+func TestExpiredTicketsAreRemoved(t *testing.T) {
 	sys := alone(t, 20*time.Millisecond, maxTickets)
 	tickets := New(sys)
 	ticket, err := tickets.Issue(within(t), claims("ann"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	empty := 0
-	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Millisecond) {
-		if empty = storedBytes(t, sys, ticket); empty < 100 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the room still keeps %d bytes", empty)
-		}
-	}
+	wait.Until(t, "the room removes the expired tickets", func() bool { return storedBytes(t, sys, ticket) < 100 })
 	if _, err := tickets.Redeem(within(t), ticket); !isInvalid(err) {
 		t.Errorf("late: %v", err)
 	}
 }
 
-// TestLateTicketIsRefused redeems an expired ticket that is still stored.
-func TestLateTicketIsRefused(t *testing.T) {
+// TestExpiredTicketIsRefused redeems an expired ticket that is still stored.
+func TestExpiredTicketIsRefused(t *testing.T) {
 	tickets := New(alone(t, 0, maxTickets))
 	for range 20 {
 		ticket, err := tickets.Issue(within(t), claims("ann"))
@@ -242,8 +235,8 @@ func TestFailuresOfTheRoom(t *testing.T) {
 	}
 }
 
-// TestDigestsAlone checks that the rooms never get the tickets themselves.
-func TestDigestsAlone(t *testing.T) {
+// TestRoomsGetOnlyDigests checks that the rooms never get the tickets themselves.
+func TestRoomsGetOnlyDigests(t *testing.T) {
 	spy := &recorder{caller: alone(t, httpfront.TicketLife, maxTickets)}
 	tickets := New(spy)
 	ticket, err := tickets.Issue(within(t), claims("ann"))

@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// TestShutdownCutsNobody stops the server while clients publish on open connections as fast as they
+// TestShutdownInterruptsNoRequest stops the server while clients publish on open connections as fast as they
 // can. The only allowed failure is that the server accepts no new connections.
-func TestShutdownCutsNobody(t *testing.T) {
+func TestShutdownInterruptsNoRequest(t *testing.T) {
 	srv, addr := start(t, &fakeRooms{})
 	var clients sync.WaitGroup
 	begun := make(chan struct{}, 8)

@@ -11,8 +11,8 @@ import (
 	"github.com/parlor-sse/parlor/actors/kafka"
 )
 
-// anew deletes a topic and creates one with the same name and this number of partitions.
-func anew(t *testing.T, broker *kfake.Cluster, topic string, partitions int32) {
+// recreateTopic deletes a topic and creates one with the same name and this number of partitions.
+func recreateTopic(t *testing.T, broker *kfake.Cluster, topic string, partitions int32) {
 	t.Helper()
 	if err := broker.DeleteTopic(topic); err != nil {
 		t.Fatal(err)
@@ -22,16 +22,16 @@ func anew(t *testing.T, broker *kfake.Cluster, topic string, partitions int32) {
 	}
 }
 
-// shortly sets a short timeout for deliveries, so that several can fail during a test.
-func shortly(c *kafka.ProducerConfig) { c.Delivery = time.Second }
+// shortTimeout sets a short timeout for deliveries, so that several can fail during a test.
+func shortTimeout(c *kafka.ProducerConfig) { c.Delivery = time.Second }
 
-// TestProduceAnew checks that rooms can deliver to a topic that was deleted and created again with
+// TestProduceToRecreatedTopic checks that rooms can deliver to a topic that was deleted and created again with
 // fewer partitions.
-func TestProduceAnew(t *testing.T) {
+func TestProduceToRecreatedTopic(t *testing.T) {
 	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(3, "out"))
 	cfg := config(t, broker.ListenAddrs()...)
-	p := produce(t, cfg, shortly)
+	p := produce(t, cfg, shortTimeout)
 	const rooms = 10
 	each := func(list func(name string)) {
 		var work sync.WaitGroup
@@ -40,26 +40,26 @@ func TestProduceAnew(t *testing.T) {
 		}
 		work.Wait()
 	}
-	each(func(name string) { insist(t, p, room(name), messages(1, 3)) })
-	anew(t, broker, "out", 2)
+	each(func(name string) { deliverWithRetries(t, p, room(name), messages(1, 3)) })
+	recreateTopic(t, broker, "out", 2)
 	each(func(name string) {
-		insist(t, p, room(name), messages(1, 3))
-		insist(t, p, room(name), messages(4, 6))
+		deliverWithRetries(t, p, room(name), messages(1, 3))
+		deliverWithRetries(t, p, room(name), messages(4, 6))
 	})
 	wantInOrder(t, read(t, cfg, "out", 6*rooms), rooms, 6)
 }
 
-// TestOversizeAnew checks the same for messages that are too large for the topic.
-func TestOversizeAnew(t *testing.T) {
+// TestOversizeInRecreatedTopic checks the same for messages that are too large for the topic.
+func TestOversizeInRecreatedTopic(t *testing.T) {
 	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(1, "out"), kfake.BrokerConfigs(map[string]string{"message.max.bytes": "1000"}))
 	cfg := config(t, broker.ListenAddrs()...)
-	p := produce(t, cfg, shortly)
+	p := produce(t, cfg, shortTimeout)
 	large := messages(1, 1)
 	large[0].Data = fmt.Appendf(nil, `{"n":%q}`, incompressible(3000))
-	insist(t, p, room("a"), large)
-	anew(t, broker, "out", 1)
-	insist(t, p, room("a"), large)
+	deliverWithRetries(t, p, room("a"), large)
+	recreateTopic(t, broker, "out", 1)
+	deliverWithRetries(t, p, room("a"), large)
 	for _, r := range read(t, cfg, "out", 1) {
 		if why, _ := header(r, kafka.HeaderError); why != kafka.ErrorTooLarge {
 			t.Errorf("%s has error %q", r.Key, why)
@@ -67,8 +67,8 @@ func TestOversizeAnew(t *testing.T) {
 	}
 }
 
-// TestConsumeAnew checks that a Consumer continues with a topic that was deleted and created again.
-func TestConsumeAnew(t *testing.T) {
+// TestConsumeRecreatedTopic checks that a Consumer continues with a topic that was deleted and created again.
+func TestConsumeRecreatedTopic(t *testing.T) {
 	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(2, "in"))
 	cfg := config(t, broker.ListenAddrs()...)
@@ -77,7 +77,7 @@ func TestConsumeAnew(t *testing.T) {
 	defer closed(t, c)
 	write(t, cfg, numbered("a", 1, 20)...)
 	wantNumbered(t, system, 20, "a")
-	anew(t, broker, "in", 1)
+	recreateTopic(t, broker, "in", 1)
 	write(t, cfg, numbered("a", 21, 40)...)
 	wantNumbered(t, system, 40, "a")
 }

@@ -57,7 +57,7 @@ func TestStreamsOfToken(t *testing.T) {
 	_, addr := start(t, rooms, s.guard, func(c *httpfront.Config) {
 		c.MaxStreamsPerToken, c.Anonymous = 2, httpfront.AnonymousSubscribe
 	})
-	ann, bob := bear(s.token(grants(everything()))), bear(s.token(claimSet{"sub": "bob", "parlor": everything()}))
+	ann, bob := bearerHeader(s.token(grants(everything()))), bearerHeader(s.token(claimSet{"sub": "bob", "parlor": everything()}))
 	for i, tc := range []struct {
 		header string
 		want   bool
@@ -98,7 +98,7 @@ func TestStreamsOfRoom(t *testing.T) {
 		t.Errorf("after one ended: %v, %v", first, second)
 	}
 	rooms.endAll(t)
-	wait.Until(t, "every place was given back", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_streams 0\n") })
+	wait.Until(t, "all streams are released", func() bool { return strings.Contains(scrape(reg), "\nparlor_http_streams 0\n") })
 	if got := scrape(reg); !strings.Contains(got, `parlor_http_refused_total{reason="too_many_streams_in_room"} 4`) {
 		t.Errorf("not counted: %s", got)
 	}
@@ -108,7 +108,7 @@ func TestStreamsOfRoom(t *testing.T) {
 // only the initial burst matters.
 func TestRates(t *testing.T) {
 	s := newSigner(t)
-	ann, bob := bear(s.token(grants(everything()))), bear(s.token(claimSet{"sub": "bob", "parlor": everything()}))
+	ann, bob := bearerHeader(s.token(grants(everything()))), bearerHeader(s.token(claimSet{"sub": "bob", "parlor": everything()}))
 	const slow = 0.001
 	type step struct {
 		raw  string
@@ -148,7 +148,7 @@ func TestRates(t *testing.T) {
 		},
 		"refused for other reasons": {
 			func(c *httpfront.Config) { c.PublishRate, c.PublishBurst = slow, 1 },
-			[]step{{post("/broadcast?id=1", ann, "{}"), 400}, {to("a", bear("x.y.z")), 401}, {to("a", ann), 200}},
+			[]step{{post("/broadcast?id=1", ann, "{}"), 400}, {to("a", bearerHeader("x.y.z")), 401}, {to("a", ann), 200}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
