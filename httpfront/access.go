@@ -212,7 +212,7 @@ func (rq *request) user() string {
 // checkExpiry refuses a stream whose token has expired. Verify still accepts such a token for a
 // short time, because clocks differ; the stream would end as soon as it is opened.
 func checkExpiry(c *auth.Claims) error {
-	if c != nil && !time.Now().Before(c.Expires) {
+	if c != nil && !c.Expires.IsZero() && !time.Now().Before(c.Expires) {
 		return errTokenExpired
 	}
 	return nil

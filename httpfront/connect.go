@@ -100,7 +100,7 @@ func (s *streamAPI) applyClaims(rq *request, req actors.SubscribeRequest) actors
 	if rq.claims == nil {
 		return req
 	}
-	if end := rq.claims.Expires; req.Expires.IsZero() || end.Before(req.Expires) {
+	if end := rq.claims.Expires; req.Expires.IsZero() || !end.IsZero() && end.Before(req.Expires) {
 		req.Expires = end
 	}
 	if req.User == "" {

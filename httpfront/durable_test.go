@@ -142,7 +142,7 @@ func TestDurableTicket(t *testing.T) {
 	s := newSigner(t)
 	rooms := realRooms{openSystem(t, durable.Kind())}
 	with := func(c *httpfront.Config) { c.Tickets = ticket.New(rooms.System) }
-	_, here := start(t, rooms, s.guard, with)
+	_, here := start(t, rooms, s.guard, with, func(c *httpfront.Config) { c.DefaultKind = "room" })
 	_, there := start(t, rooms, s.guard, with)
 	token := func(ttl time.Duration) string {
 		return bearerHeader(s.token(claimSet{"exp": time.Now().Add(ttl).Unix(), "parlor": claimSet{

@@ -11,6 +11,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/httpfront/auth"
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // TestStreamBelongsToTokenUser checks which claims of a token a stream gets.
@@ -236,5 +237,27 @@ func TestStreamPasses(t *testing.T) {
 	r := roundTrip(t, addr, get("/connect?token="+s.token(grants(everything())), ""))
 	if r.status != 200 || !strings.HasPrefix(string(r.body), "retry: ") {
 		t.Errorf("%d %s", r.status, r.body)
+	}
+}
+
+func TestLastingTokenOpensStream(t *testing.T) {
+	s, rooms := newSigner(t), &fakeRooms{}
+	var err error
+	if s.verifier, err = auth.New(auth.Config{Keys: []auth.Key{s.key}, Lasting: true}); err != nil {
+		t.Fatal(err)
+	}
+	end := time.Now().Add(time.Hour)
+	own := httpfront.EventStream(func(*httpfront.Request) (actors.SubscribeRequest, error) {
+		return actors.SubscribeRequest{Rooms: []persistence.RoomKey{{Name: "a"}}, Expires: end}, nil
+	})
+	_, addr := start(t, rooms, s.guard, withRoutes(httpfront.Route{Method: "GET", Pattern: "/own", Handler: own}))
+	token := bearerHeader(s.token(claimSet{"exp": nil, "parlor": everything()}))
+	for path, want := range map[string]time.Time{"/connect": {}, "/own": end} {
+		if r := roundTrip(t, addr, get(path, token)); r.status != 200 {
+			t.Fatalf("%s: %d %s, want 200", path, r.status, r.body)
+		}
+		if got := rooms.lastSubscription(t).Expires; !got.Equal(want) {
+			t.Errorf("%s: the stream ends at %v, want %v", path, got, want)
+		}
 	}
 }

@@ -203,6 +203,9 @@ func (s *Server) applyDefaultKind(rq *request) {
 	if kind, err := rq.query.one("kind"); err != nil || kind != "" {
 		return
 	}
+	if rq.route() == "/ticket" && rq.query.has(paramStream) { // a durable stream has no kind
+		return
+	}
 	if s.cfg.DefaultKind != "" {
 		rq.query = slices.DeleteFunc(rq.query, func(p param) bool { return p.key == "kind" })
 		rq.query = append(rq.query, param{"kind", s.cfg.DefaultKind})
