@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parlor-sse/parlor/cluster/statefile"
 	"github.com/parlor-sse/parlor/cluster/gossip"
+	"github.com/parlor-sse/parlor/cluster/statefile"
 )
 
 // Past describes the former cluster of a stopped node.
