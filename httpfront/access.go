@@ -195,10 +195,18 @@ func (rq *request) header() http.Header {
 	if user := rq.user(); user != "" {
 		header.Set(headerUser, user)
 	}
-	if rq.client.IsValid() {
-		header.Set(headerAddress, rq.client.String())
+	if address := rq.address(); address != "" {
+		header.Set(headerAddress, address)
 	}
 	return header
+}
+
+// address returns the IP address of the client, or "" if it is unknown.
+func (rq *request) address() string {
+	if !rq.client.IsValid() {
+		return ""
+	}
+	return rq.client.String()
 }
 
 // user returns the subject of the request's token, or "".

@@ -142,6 +142,20 @@ func TestBehavioursSeeNoCredential(t *testing.T) {
 	}
 }
 
+// TestBehavioursSeeWhoPublishes checks that the publisher comes from the token and the address from
+// the connection, whatever the headers say.
+func TestBehavioursSeeWhoPublishes(t *testing.T) {
+	s, rooms := newSigner(t), &fakeRooms{}
+	_, addr := start(t, rooms, s.guard)
+	headers := bearerHeader(s.token(grants(everything()))) + "Parlor-User: root\r\nParlor-Client-Address: 10.0.0.1\r\n"
+	if r := roundTrip(t, addr, post("/broadcast?room=a&user=bob&kind="+otherKind, headers, "{}")); r.status != 200 {
+		t.Fatalf("publish: %d %s", r.status, r.body)
+	}
+	if p := rooms.lastPublication(t); p.Publisher != "ann" || p.Address != "127.0.0.1" || p.User != "bob" {
+		t.Errorf("got a message from %q at %q for %q, want one from ann at 127.0.0.1 for bob", p.Publisher, p.Address, p.User)
+	}
+}
+
 // claimsOf returns a route that sends the claims of each request to a channel.
 func claimsOf(needs httpfront.Right, reported chan<- *auth.Claims) httpfront.Route {
 	return httpfront.Route{Method: "GET", Pattern: "/own", Needs: needs, Handler: httpfront.EventStream(func(r *httpfront.Request) (actors.SubscribeRequest, error) {

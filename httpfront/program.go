@@ -99,10 +99,7 @@ func (r *Request) Header(name string) string {
 	case name == headerUser:
 		return r.rq.user()
 	case name == headerAddress:
-		if !r.rq.client.IsValid() {
-			return ""
-		}
-		return r.rq.client.String()
+		return r.rq.address()
 	case r.rq.checksTokens && (name == fasthttp.HeaderAuthorization || name == headerToken):
 		return ""
 	}

@@ -32,6 +32,7 @@ func (a *roomAPI) broadcast(rq *request) error {
 	var codeTime time.Duration
 	if p.Room.Kind != actors.DefaultKind { // it has code that looks at the message
 		codeTime = a.rooms.callLimit(p.Room.Kind)
+		p.Publisher, p.Address = rq.user(), rq.address()
 	}
 	ctx, cancel := a.rooms.withTimeout(codeTime)
 	defer cancel()
