@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -259,6 +260,30 @@ func TestGoCanInstallIt(t *testing.T) {
 	}
 	if len(mod.Replace)+len(mod.Exclude) > 0 {
 		t.Error("go.mod has replace or exclude lines, so that go install refuses the module")
+	}
+}
+
+// TestWaysThroughTheCodeExist checks that the functions which CONTRIBUTING.md leads a reader through
+// are in the files that it names.
+func TestWaysThroughTheCodeExist(t *testing.T) {
+	page, err := os.ReadFile(".github/CONTRIBUTING.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps := regexp.MustCompile(`\]\(\.\./(\S+\.go)\) \| (.*?) \|`).FindAllStringSubmatch(string(page), -1)
+	if len(steps) == 0 {
+		t.Fatal("the page has no steps")
+	}
+	for _, step := range steps {
+		source, err := os.ReadFile(step[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name := range strings.SplitSeq(step[2], ", ") {
+			if !regexp.MustCompile(`(?m)^func (\(.*?\) )?` + strings.Trim(name, "`") + `\(`).Match(source) {
+				t.Errorf("%s has no function %s", step[1], name)
+			}
+		}
 	}
 }
 
