@@ -28,7 +28,7 @@ func BuildIn(dir, program string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, filepath.Base(full))
-	args := []string{"build", "-o", path}
+	args := []string{"build", "-ldflags=-s -w", "-o", path} // links faster, and stack traces stay complete
 	if Race {
 		args = append(args, "-race")
 	}

@@ -3,7 +3,6 @@ package chromium
 import (
 	"net/http"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -23,14 +22,15 @@ func Start(t *testing.T) *Browser {
 	t.Helper()
 	chromium := proctest.LookPath(t, "chromium", "chromium")
 	driver := proctest.LookPath(t, "chromedriver", "chromium-driver")
-	profile := newProfile(t)
-	at := webdriver{base: startDriver(t, driver, profile), client: &http.Client{Timeout: 2 * wait.Timeout}}
+	at := webdriver{base: startDriver(t, driver, newProfile(t)), client: &http.Client{Timeout: 2 * wait.Timeout}}
 	session, err := at.open(chromium, []string{
 		"--headless=new", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
 		"--disable-background-networking", "--disable-component-update", "--disable-sync",
 		"--remote-debugging-pipe", // so that the browser ends if its driver is killed
 		"--disable-dev-shm-usage", // containers have little of it
-		"--window-size=1280,900", "--user-data-dir=" + filepath.Join(profile, "user"),
+		"--window-size=1280,900",
+		// Each window would load hidden pages for its address bar, which takes more time than most tests.
+		"--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,InitialWebUI,SpareRendererForSitePerProcess",
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -2,15 +2,15 @@ package chromium
 
 import (
 	"encoding/base64"
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 )
 
-// Look takes pictures of the page in light and dark, wide and narrow, for those
-// who run the test with -artifacts, and checks that nothing sticks out of the
-// window on either side.
+// Look checks that the page fits into wide and narrow windows. If the test runs with
+// -artifacts, it also takes screenshots, in light and dark.
 func (p *Tab) Look(name string) {
 	p.t.Helper()
 	for _, width := range []int{1280, 768, 360} {
@@ -21,6 +21,9 @@ func (p *Tab) Look(name string) {
 		p.Run(&over, "return document.documentElement.scrollWidth - document.documentElement.clientWidth;")
 		if over > 0 {
 			p.t.Errorf("%s is %d pixels wider than a window of %d", name, over, width)
+		}
+		if flag.Lookup("test.artifacts").Value.String() != "true" {
+			continue // the screenshots would be deleted
 		}
 		for _, scheme := range []string{"light", "dark"} {
 			p.cdp("Emulation.setEmulatedMedia", object{

@@ -92,10 +92,17 @@ func (p *Tab) Run(out any, script string, args ...any) {
 // Until waits until a JavaScript expression holds in the page.
 func (p *Tab) Until(expr string, args ...any) {
 	p.t.Helper()
-	wait.Until(p.t, fmt.Sprintf("the page satisfies %s %q", expr, args), func() (holds bool) {
+	script := "return {holds: Boolean(" + expr + "), text: document.body?.innerText.slice(0, 2000).toWellFormed()};"
+	wait.Eventually(p.t, fmt.Sprintf("the page satisfies %s with the arguments %v", expr, args), func() error {
 		p.t.Helper()
-		p.Run(&holds, "return Boolean("+expr+");", args...)
-		return holds
+		var page struct {
+			Holds bool
+			Text  string
+		}
+		if p.Run(&page, script, args...); !page.Holds {
+			return fmt.Errorf("it shows %q", page.Text)
+		}
+		return nil
 	})
 }
 
