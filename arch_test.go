@@ -70,7 +70,7 @@ var below = map[string][]string{
 	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "persistence"},
 	"cmd/internal/bench":    {"cluster/clustertest/wait", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "httpfront/auth"},
 	"cmd/internal/nodes":    {"cluster/clustertest/wait", "actors", "actors/client", "actors/durable", "actors/sse", "persistence"},
-	"cmd/proctest/nodetest": {"cluster/clustertest/wait", "actors", "actors/sse", "cluster/clustertest/ports", "cmd/internal/nodes", "cmd/proctest"},
+	"cmd/proctest/nodetest": {"cluster/clustertest/wait", "actors", "actors/sse", "cluster", "cluster/clustertest/ports", "cmd/internal/nodes", "cmd/proctest"},
 	"httpfront/auth":        {"actors", "cluster/secretfile", "cluster/textfile"},
 	"httpfront/sseclients":  {"actors/fanout", "actors/sse", "httpfront/internal/tcp"},
 	"httpfront/ticket":      {"actors", "httpfront", "httpfront/auth", "httpfront/ticket", "persistence"},

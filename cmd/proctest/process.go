@@ -16,9 +16,6 @@ import (
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 
-// ReadyFD is the file descriptor on which a process of StartReady reports that it serves.
-const ReadyFD = nodes.ReadyFD
-
 // Output collects what is written to it.
 type Output = nodes.Output
 
@@ -65,16 +62,6 @@ func Start(t *testing.T, cmd *exec.Cmd) *Process {
 	return Adopt(t, p)
 }
 
-// StartReady starts a process, and returns the line that it writes to ReadyFD within wait.Timeout.
-func StartReady(t *testing.T, cmd *exec.Cmd) (p *Process, line string) {
-	t.Helper()
-	started, line, err := nodes.StartReady(wait.Context(t), cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return Adopt(t, started), line
-}
-
 // Adopt makes a process part of the test. It is killed when the test ends, and the test fails if
 // its output shows a panic or a race.
 func Adopt(t *testing.T, started *nodes.Process) *Process {
@@ -92,6 +79,12 @@ func Adopt(t *testing.T, started *nodes.Process) *Process {
 		}
 	})
 	return p
+}
+
+// Run runs a program that must end with exit code 0, and returns its standard output.
+func Run(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	return Start(t, Command(t, program, args...)).WantSuccess()
 }
 
 // StartListening starts a process that listens at an address, and returns when it
@@ -115,9 +108,9 @@ func (p *Process) Says(pattern string) string {
 	p.t.Helper()
 	re := regexp.MustCompile(pattern)
 	var found []string
-	p.eventually("says "+pattern, func() error {
+	p.eventually("prints "+pattern, func() error {
 		if found = re.FindStringSubmatch(p.Stdout.String()); found == nil {
-			return fmt.Errorf("it says %q", p.Said())
+			return fmt.Errorf("it has printed %q", p.Said())
 		}
 		return nil
 	})
@@ -138,6 +131,16 @@ func (p *Process) Wait() *os.ProcessState {
 		p.t.Fatal(err)
 	}
 	return p.Cmd.ProcessState
+}
+
+// WantSuccess waits for the end of the process, checks that the exit code is 0, and returns its
+// standard output.
+func (p *Process) WantSuccess() string {
+	p.t.Helper()
+	if state := p.Wait(); !state.Success() {
+		p.t.Fatalf("%q ended with %v, want exit code 0", p.Cmd.Args, state)
+	}
+	return p.Stdout.String()
 }
 
 // Signal sends a signal to the process, which must not have ended.

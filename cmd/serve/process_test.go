@@ -61,7 +61,7 @@ func TestMainProcess(t *testing.T) {
 			cmd.Env = []string{asProgram + "=1"}
 			p := proctest.Start(t, cmd)
 			for i, s := range tc.signals {
-				p.Says([]string{"(started)\n", "(signalled)\n"}[i])
+				p.WaitForOutput([]string{"(started)\n", "(signalled)\n"}[i])
 				p.Signal(s)
 			}
 			if got := p.Wait().String(); got != tc.want || !strings.Contains(p.Stderr.String(), tc.stderr) {

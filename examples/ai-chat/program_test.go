@@ -3,13 +3,11 @@ package main
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/durable"
-	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/chromium"
@@ -47,7 +45,7 @@ func withoutClients(t *testing.T, c *nodetest.Cluster) {
 		t.Errorf("the answer is %q, want %q", text, want)
 	}
 	owner.Run()
-	c.Settle()
+	c.WaitStable()
 }
 
 const end = "<end>" // stands for the end of a closed stream
@@ -78,7 +76,7 @@ func inBrowser(t *testing.T, c *nodetest.Cluster, b *chromium.Browser, page stri
 	first.UntilText(".answer", " 20 ")
 	second := b.NewTab(page)
 	second.UntilText(".answer", " 30 ")
-	owner := ownerOf(t, c, stream())
+	owner := c.UsualOwner(durable.KindName, actors.RoomFor(stream()))
 	owner.Kill()
 	if strings.HasSuffix(second.Text(".answer"), " 200") {
 		t.Log("the machine is slow: the answer was complete before the node was killed")
@@ -123,18 +121,4 @@ func waitForAnswers(t *testing.T, tab *chromium.Tab, answers ...string) {
 			t.Errorf("answer %d is %q, want %q", i+1, got, answers[i])
 		}
 	}
-}
-
-// ownerOf returns the node that owns a durable stream.
-func ownerOf(t *testing.T, c *nodetest.Cluster, path string) *nodetest.Node {
-	var members []cluster.Member
-	for _, n := range c.Nodes {
-		members = append(members, cluster.Member{Name: n.Name, Roles: []cluster.Role{cluster.RoleRoom}})
-	}
-	ring, err := cluster.NewRing(1, members)
-	if err != nil {
-		t.Fatal(err)
-	}
-	name := ring.Owner(durable.KindName, actors.RoomFor(path)).Name
-	return c.Nodes[slices.IndexFunc(c.Nodes, func(n *nodetest.Node) bool { return n.Name == name })]
 }

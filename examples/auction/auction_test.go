@@ -56,7 +56,7 @@ func TestProgram(t *testing.T) {
 	if a, err := n.Ask(http.MethodPost, "/rooms/vase/fetch/bid/10?kind=auction&client=ann", "", ""); err != nil || a.Status != http.StatusNoContent {
 		t.Fatalf("bid: %v, %v; want 204", a, err)
 	}
-	ben := n.Open("/connect?room=vase&kind=auction&client=ben")
+	ben := n.Record("/connect?room=vase&kind=auction&client=ben")
 	want := fmt.Sprintf(`"through":%q`, ben.Wait(1, "bid")[0].ID)
 	if got := string(ben.Wait(1, "state")[0].Data); !strings.Contains(got, want) {
 		t.Errorf("the greeting is %s, want %s in it", got, want)

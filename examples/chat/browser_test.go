@@ -96,9 +96,9 @@ func browserAway(t *testing.T, program string) {
 	say(ada, "0")
 	waitForMessages(t, ada, "ada: 0")
 	n.Kill()
-	n.Apart(func(apart *nodetest.Node) {
+	n.RunHidden(func(hidden *nodetest.Node) {
 		for i := range 5 {
-			apart.Post(speak, fmt.Sprintf(`{"from":"bob","message":"%d"}`, i+1), nil)
+			hidden.Post(speak, fmt.Sprintf(`{"from":"bob","message":"%d"}`, i+1), nil)
 		}
 	})
 	n.Run()
@@ -107,7 +107,7 @@ func browserAway(t *testing.T, program string) {
 	ada.Look("chat gap")
 
 	n.Kill()
-	n.Forget()
+	n.LoseData()
 	n.Run()
 	ada.UntilText(".divider", "starts again")
 	if a, err := n.Ask(http.MethodPost, speak, "", `{"from":"bob","message":"anew"}`); err != nil || a.Status != http.StatusOK {

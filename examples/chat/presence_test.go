@@ -16,8 +16,8 @@ func threeNodes(t *testing.T, program string) {
 	c := nodetest.StartCluster(t, program, 3, "--history", "1000")
 	owner := c.Owner("chat", "lobby")
 	others := c.Others(owner)
-	listeners := []*nodetest.Stream{others[0].Open(listen), others[1].Open(listen)}
-	ada := []*nodetest.Stream{enter(others[0], "ada"), enter(others[1], "ada")}
+	listeners := []*nodetest.Recording{others[0].Record(listen), others[1].Record(listen)}
+	ada := []*nodetest.Recording{enter(others[0], "ada"), enter(others[1], "ada")}
 	bob := enter(others[1], "bob")
 	enter(owner, "carol")
 	for _, l := range listeners {
@@ -35,7 +35,7 @@ func threeNodes(t *testing.T, program string) {
 		waitForChanges(t, l, 6, "left bob")
 	}
 	owner.Run()
-	c.Settle()
+	c.WaitStable()
 	enter(owner, "carol")
 	for _, l := range listeners {
 		waitForChanges(t, l, 7, "joined carol")
@@ -48,11 +48,11 @@ func threeNodes(t *testing.T, program string) {
 
 // crowd lets many people join and leave at two nodes, while the third one, which owns the room, is
 // killed.
-func crowd(t *testing.T, c *nodetest.Cluster, listeners []*nodetest.Stream) {
+func crowd(t *testing.T, c *nodetest.Cluster, listeners []*nodetest.Recording) {
 	const people, rounds, stay = 12, 4, 8
 	owner := c.Owner("chat", "lobby")
 	doors := c.Others(owner)
-	open := make(map[string]*nodetest.Stream)
+	open := make(map[string]*nodetest.Recording)
 	name := func(i int) string { return fmt.Sprintf("p%02d", i%people) }
 	for i := range people * rounds {
 		if i == people*rounds/2 {
@@ -85,7 +85,7 @@ func crowd(t *testing.T, c *nodetest.Cluster, listeners []*nodetest.Stream) {
 
 // present returns who is in the room according to the events of a stream. Nobody may join or leave
 // twice.
-func present(t *testing.T, l *nodetest.Stream) []string {
+func present(t *testing.T, l *nodetest.Recording) []string {
 	t.Helper()
 	there := make(map[string]bool)
 	for _, line := range news(t, l.Events()) {

@@ -28,8 +28,8 @@ func TestProgram(t *testing.T) {
 }
 
 // enter opens a stream with this name.
-func enter(n *nodetest.Node, name string) *nodetest.Stream {
-	return n.Open(listen + "&client=" + name + "&replay=0")
+func enter(n *nodetest.Node, name string) *nodetest.Recording {
+	return n.Record(listen + "&client=" + name + "&replay=0")
 }
 
 // news returns the events about people, for example "joined ada".
@@ -51,7 +51,7 @@ func news(t *testing.T, events []sse.Event) []string {
 
 // waitForChanges waits until the stream has exactly this number of events about people. The last
 // ones must be these, in any order.
-func waitForChanges(t *testing.T, s *nodetest.Stream, count int, last ...string) {
+func waitForChanges(t *testing.T, s *nodetest.Recording, count int, last ...string) {
 	t.Helper()
 	got := news(t, s.Wait(count, "joined", "left"))
 	if len(got) != count {
@@ -79,7 +79,7 @@ func waitForPeople(t *testing.T, n *nodetest.Node, guests int, names ...string) 
 // oneNode lets people join, chat and leave, and kills the program in between.
 func oneNode(t *testing.T, program string) {
 	n := nodetest.Start(t, program)
-	guest := n.Open(listen)
+	guest := n.Record(listen)
 	ada := enter(n, "ada")
 	waitForChanges(t, guest, 1, "joined ada")
 	var p Presence

@@ -24,21 +24,21 @@ func lead(t *testing.T, b *chromium.Browser, url, ticket string) follower {
 // there are tickets again, the new tab must get messages, too.
 func wantJoined(n *nodetest.Node, there, joined follower) {
 	there.t.Helper()
-	publish(n, "a", 1, 20)
+	n.PublishNumbers("a", 1, 20)
 	there.wantNumbers("a", 1, 20)
 	if states := fmt.Sprint(joined.calls("onstate")); states != "[]" {
 		there.t.Errorf("the tab that has joined was told %s before it has a stream", states)
 	}
 	there.tab.Run(nil, `window.out = false;`)
 	joined.untilState("open")
-	publish(n, "a", 21, 21)
+	n.PublishNumbers("a", 21, 21)
 	there.wantNumbers("a", 1, 21)
 	joined.wantNumbers("a", 11, 21)
 	for _, f := range []follower{there, joined} {
 		wantOpen(f)
 		f.wantCalm()
 	}
-	untilStreams(there.t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // joinedWithoutTicket opens a tab while there are no tickets.
@@ -69,9 +69,9 @@ func joinWhile(t *testing.T, b *chromium.Browser, program, ticket, asked string)
 func joinedInSilence(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat, "--update", "0")
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), open(t, b, n.URL("/"))}
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	tabs[0].wantNumbers("a", 1, 3)
-	n.Stop()
+	n.Freeze()
 	tabs[1].connect("a", "b")
 	outlastFreeze(t, n, tabs)
 }
@@ -87,7 +87,7 @@ func joinedAsOneUser(t *testing.T, b *chromium.Browser, program string) {
 		f.connect("a")
 		f.untilState("open")
 		tabs = append(tabs, f)
-		publish(n, "a", i+1, i+1)
+		n.PublishNumbers("a", i+1, i+1)
 		f.wantNumbers("a", 1, i+1)
 	}
 	for _, f := range tabs {
@@ -95,7 +95,7 @@ func joinedAsOneUser(t *testing.T, b *chromium.Browser, program string) {
 		wantOpen(f)
 		f.wantCalm()
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // wantOpen checks that the tab has got no other state.

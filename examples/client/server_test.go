@@ -12,7 +12,7 @@ import (
 func nodeKilled(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat)
 	tabs := []follower{follow(t, b, n.URL("/"), "a", "b"), follow(t, b, n.URL("/"), "a")}
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 3)
 	}
@@ -20,30 +20,30 @@ func nodeKilled(t *testing.T, b *chromium.Browser, program string) {
 	for _, f := range tabs {
 		f.untilState("waiting")
 	}
-	n.Apart(func(apart *nodetest.Node) {
-		publish(apart, "a", 4, 8)
-		publish(apart, "b", 1, 2)
+	n.RunHidden(func(hidden *nodetest.Node) {
+		hidden.PublishNumbers("a", 4, 8)
+		hidden.PublishNumbers("b", 1, 2)
 	})
 	n.Run()
-	publish(n, "a", 9, 12)
+	n.PublishNumbers("a", 9, 12)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 12)
 		f.untilState("open")
 		f.wantCalm()
 	}
 	tabs[0].wantNumbers("b", 1, 2)
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // nodeFrozen freezes the server for a while. The connections stay open, but no data arrive.
 func nodeFrozen(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat, "--update", "0")
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), follow(t, b, n.URL("/"), "a")}
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 3)
 	}
-	n.Stop()
+	n.Freeze()
 	outlastFreeze(t, n, tabs)
 }
 
@@ -53,14 +53,14 @@ func outlastFreeze(t *testing.T, n *nodetest.Node, tabs []follower) {
 	for _, f := range tabs {
 		f.untilState("waiting")
 	}
-	n.Continue()
-	publish(n, "a", 4, 6)
+	n.Thaw()
+	n.PublishNumbers("a", 4, 6)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 6)
 		f.untilState("open")
 		f.wantCalm()
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // missedAndLost disconnects the tabs until messages are trimmed, and then reconnects them to a room
@@ -68,15 +68,15 @@ func outlastFreeze(t *testing.T, n *nodetest.Node, tabs []follower) {
 func missedAndLost(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat, "--history", "2")
 	tabs := []follower{follow(t, b, n.URL("/"), "a", "quiet"), follow(t, b, n.URL("/"), "a", "quiet")}
-	publish(n, "a", 1, 1)
+	n.PublishNumbers("a", 1, 1)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 1)
 		f.tab.Until(`window.heard.some((h) => h.event === "update")`)
 	}
 	n.Kill()
-	n.Apart(func(apart *nodetest.Node) {
-		publish(apart, "a", 2, 6)
-		publish(apart, "quiet", 1, 3)
+	n.RunHidden(func(hidden *nodetest.Node) {
+		hidden.PublishNumbers("a", 2, 6)
+		hidden.PublishNumbers("quiet", 1, 3)
 	})
 	n.Run()
 	for _, f := range tabs {
@@ -86,12 +86,12 @@ func missedAndLost(t *testing.T, b *chromium.Browser, program string) {
 	}
 
 	n.Kill()
-	n.Forget()
+	n.LoseData()
 	n.Run()
 	for _, f := range tabs {
 		f.tab.Until(`window.heard.filter((h) => h.name === "onreset").length === 2`)
 	}
-	publish(n, "a", 7, 7)
+	n.PublishNumbers("a", 7, 7)
 	for _, f := range tabs {
 		f.tab.Until(`window.heard.some((h) => h.n === 7)`)
 		f.wantCalls("[ongap a 2-4 ongap quiet 1-1 onreset a onreset quiet]", "ongap", "onreset")
@@ -104,7 +104,7 @@ func missedFirst(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--update", "0", "--history", "2")
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), follow(t, b, n.URL("/"), "a")}
 	n.Kill()
-	n.Apart(func(apart *nodetest.Node) { publish(apart, "a", 1, 6) })
+	n.RunHidden(func(hidden *nodetest.Node) { hidden.PublishNumbers("a", 1, 6) })
 	n.Run()
 	for _, f := range tabs {
 		f.tab.Until(`window.heard.some((h) => h.n === 6)`)
@@ -131,7 +131,7 @@ func refused(t *testing.T, b *chromium.Browser, program string) {
 	other.tab.Run(nil, `window.handle.close();`)
 	other.connect("a")
 	other.untilState("open")
-	publish(n, "a", 1, 1)
+	n.PublishNumbers("a", 1, 1)
 	other.wantNumbers("a", 1, 1)
 	other.wantCalm()
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/chromium"
-	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // beat is the servers' heartbeat in these tests. It is the shortest possible one.
@@ -129,23 +128,4 @@ func leader(t *testing.T, tabs []follower) (follower, []follower) {
 		return nil
 	})
 	return tabs[at], slices.Delete(slices.Clone(tabs), at, at+1)
-}
-
-// publish publishes the messages {"n":first} to {"n":last}.
-func publish(n *nodetest.Node, room string, first, last int) {
-	for i := first; i <= last; i++ {
-		n.Post("/broadcast?room="+room, fmt.Sprintf(`{"n":%d}`, i), nil)
-	}
-}
-
-// untilStreams waits until a room has this number of streams.
-func untilStreams(t *testing.T, n *nodetest.Node, room string, count int) {
-	t.Helper()
-	wait.Eventually(t, fmt.Sprintf("%d streams are open to %s", count, room), func() error {
-		var info struct{ ConnectionCount int }
-		if n.Get("/rooms/"+room, &info); info.ConnectionCount != count {
-			return fmt.Errorf("%d are", info.ConnectionCount)
-		}
-		return nil
-	})
 }

@@ -11,44 +11,44 @@ import (
 // published.
 func eightTabs(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat)
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	var tabs []follower
 	for i := range 8 {
 		tabs = append(tabs, follow(t, b, n.URL("/"), "a"))
 		tabs[i].wantNumbers("a", 1, 3+i)
-		publish(n, "a", 4+i, 4+i)
+		n.PublishNumbers("a", 4+i, 4+i)
 	}
-	untilStreams(t, n, "a", 1)
-	publish(n, "a", 12, 60)
+	n.WaitForStreams("a", 1)
+	n.PublishNumbers("a", 12, 60)
 	for i, f := range tabs {
 		f.wantNumbers("a", max(1, 4+i-10), 60)
 		f.wantCalm()
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // differentRooms checks that the stream has the rooms of all tabs, and loses those whose last tab
 // is closed.
 func differentRooms(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat)
-	publish(n, "b", 1, 3)
+	n.PublishNumbers("b", 1, 3)
 	ab := follow(t, b, n.URL("/"), "a", "b")
 	bc := follow(t, b, n.URL("/"), "b", "c")
-	publish(n, "a", 1, 3)
-	publish(n, "b", 4, 6)
-	publish(n, "c", 1, 3)
+	n.PublishNumbers("a", 1, 3)
+	n.PublishNumbers("b", 4, 6)
+	n.PublishNumbers("c", 1, 3)
 	ab.wantNumbers("a", 1, 3)
 	bc.wantNumbers("c", 1, 3)
 	d := follow(t, b, n.URL("/"), "d")
-	publish(n, "d", 1, 1)
-	publish(n, "b", 7, 9)
+	n.PublishNumbers("d", 1, 1)
+	n.PublishNumbers("b", 7, 9)
 	d.wantNumbers("d", 1, 1)
 	for _, f := range []follower{ab, bc} {
 		f.wantNumbers("b", 1, 9)
 		f.wantCalm()
 	}
 	for _, room := range []string{"a", "b", "c", "d"} {
-		untilStreams(t, n, room, 1)
+		n.WaitForStreams(room, 1)
 	}
 	for _, h := range d.calls("onmessage", "onevent") {
 		if h.Room != "d" && h.Room != "" {
@@ -58,15 +58,15 @@ func differentRooms(t *testing.T, b *chromium.Browser, program string) {
 
 	bc.tab.Close()
 	e := follow(t, b, n.URL("/"), "e")
-	untilStreams(t, n, "c", 0)
-	publish(n, "a", 4, 4)
+	n.WaitForStreams("c", 0)
+	n.PublishNumbers("a", 4, 4)
 	ab.wantNumbers("a", 1, 4)
 	e.wantCalm()
 
 	ab.tab.Run(nil, "window.handle.close();")
-	untilStreams(t, n, "d", 1)
-	publish(n, "a", 5, 5)
-	publish(n, "d", 2, 2)
+	n.WaitForStreams("d", 1)
+	n.PublishNumbers("a", 5, 5)
+	n.PublishNumbers("d", 2, 2)
 	d.wantNumbers("d", 1, 2)
 	ab.wantNumbers("a", 1, 4)
 }
@@ -78,10 +78,10 @@ func closedAtOnce(t *testing.T, b *chromium.Browser, program string) {
 	f.tab.Run(nil, `return import("/parlor.js").then(({ connect }) => connect({ url: "/connect", rooms: ["a"] }).close());`)
 	f.connect("a")
 	f.untilState("open")
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	f.wantNumbers("a", 1, 3)
 	f.wantCalm()
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // fragment connects with a URL that has a fragment. The server must not get the fragment.
@@ -91,8 +91,8 @@ func fragment(t *testing.T, b *chromium.Browser, program string) {
 	f.tab.Run(nil, `window.url = "/connect#top";`)
 	f.connect("a")
 	f.untilState("open")
-	untilStreams(t, n, "a", 1)
-	publish(n, "a", 1, 3)
+	n.WaitForStreams("a", 1)
+	n.PublishNumbers("a", 1, 3)
 	f.wantNumbers("a", 1, 3)
 	f.wantCalm()
 }
@@ -107,9 +107,9 @@ func leaderClosed(t *testing.T, b *chromium.Browser, program string) {
 	at := 1
 	for len(tabs) > 1 {
 		lead, others := leader(t, tabs)
-		publish(n, "a", at, at+2)
+		n.PublishNumbers("a", at, at+2)
 		lead.tab.Close()
-		publish(n, "a", at+3, at+5)
+		n.PublishNumbers("a", at+3, at+5)
 		for _, f := range others {
 			f.wantNumbers("a", 1, at+5)
 			f.wantCalm()
@@ -117,7 +117,7 @@ func leaderClosed(t *testing.T, b *chromium.Browser, program string) {
 		at += 6
 		tabs = others
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // leaderFrozen freezes the leader, like browsers do with background tabs. Another tab becomes the
@@ -126,18 +126,18 @@ func leaderFrozen(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", beat, "--update", "0")
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), follow(t, b, n.URL("/"), "a")}
 	lead, others := leader(t, tabs)
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	lead.wantNumbers("a", 1, 3)
 	lead.tab.Freeze()
-	publish(n, "a", 4, 6)
+	n.PublishNumbers("a", 4, 6)
 	others[0].wantNumbers("a", 1, 6)
 	lead.tab.Thaw()
-	publish(n, "a", 7, 9)
+	n.PublishNumbers("a", 7, 9)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 9)
 		f.wantCalm()
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // leaderLeaves opens another page in the tab of the leader. The browser keeps the old page frozen,
@@ -146,20 +146,20 @@ func leaderLeaves(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", "1m") // in silence nothing happens for long
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), follow(t, b, n.URL("/"), "a")}
 	lead, others := leader(t, tabs)
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	lead.wantNumbers("a", 1, 3)
 	lead.tab.Open(n.URL("/health"))
-	publish(n, "a", 4, 6)
+	n.PublishNumbers("a", 4, 6)
 	others[0].wantNumbers("a", 1, 6)
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 	lead.tab.Run(nil, "history.back();")
 	lead.tab.Until(`window.heard`)
-	publish(n, "a", 7, 9)
+	n.PublishNumbers("a", 7, 9)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 9)
 		f.wantCalm()
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 }
 
 // alone runs a script that disables sharing, as some browsers do. Each tab must have its own
@@ -175,18 +175,18 @@ func alone(script string) func(*testing.T, *chromium.Browser, string) {
 			f.untilState("open")
 			tabs = append(tabs, f)
 		}
-		untilStreams(t, n, "a", 2)
-		publish(n, "a", 1, 3)
-		publish(n, "b", 1, 3)
+		n.WaitForStreams("a", 2)
+		n.PublishNumbers("a", 1, 3)
+		n.PublishNumbers("b", 1, 3)
 		n.Kill()
 		n.Run()
-		publish(n, "a", 4, 6)
+		n.PublishNumbers("a", 4, 6)
 		for _, f := range tabs {
 			f.wantNumbers("a", 1, 6)
 			f.wantNumbers("b", 1, 3)
 			f.wantCalm()
 		}
 		tabs[0].tab.Run(nil, "window.handle.close();")
-		untilStreams(t, n, "a", 1)
+		n.WaitForStreams("a", 1)
 	}
 }

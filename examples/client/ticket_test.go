@@ -85,15 +85,15 @@ func tickets(t *testing.T, b *chromium.Browser, program string) {
 		f.untilState("open")
 		tabs = append(tabs, f)
 	}
-	publish(n, "a", 1, 3)
+	n.PublishNumbers("a", 1, 3)
 	n.Kill()
 	tabs[1].untilState("waiting")
 	n.Run()
-	publish(n, "a", 4, 6)
+	n.PublishNumbers("a", 4, 6)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 6)
 	}
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 
 	// While no ticket is to be had, the tabs wait for one.
 	lead, others := leader(t, tabs)
@@ -102,12 +102,12 @@ func tickets(t *testing.T, b *chromium.Browser, program string) {
 	lead.tab.Close()
 	others[0].untilState("waiting")
 	others[0].useToken(tokenFor(t, "ada", time.Hour))
-	publish(n, "a", 7, 9)
+	n.PublishNumbers("a", 7, 9)
 	others[0].wantNumbers("a", 1, 9)
 	others[0].wantCalm()
 
 	others[0].tab.Run(nil, `window.handle.close();`)
-	untilStreams(t, n, "a", 0)
+	n.WaitForStreams("a", 0)
 	wantFreshTickets(t, slices.Concat(seen, others[0].openings()))
 }
 

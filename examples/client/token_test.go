@@ -34,20 +34,20 @@ func tokens(t *testing.T, b *chromium.Browser, program string) {
 	f.useToken(tokenFor(t, "ada", 10*time.Second))
 	f.connect("a")
 	f.tab.Until(`window.heard.some((h) => h.event === "token-expiring")`)
-	publish(n, "a", 1, 1)
+	n.PublishNumbers("a", 1, 1)
 	f.useToken(tokenFor(t, "ada", time.Hour))
 	f.tab.Until(`window.heard.some((h) => h.event === "token-expired")`)
-	publish(n, "a", 2, 2)
+	n.PublishNumbers("a", 2, 2)
 	f.untilState("open")
 	f.wantNumbers("a", 1, 2)
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 
 	n.Token = tokenFor(t, "ada", time.Hour)
-	n.Open("/connect?room=a")
+	n.Record("/connect?room=a")
 	f.untilState("ended")
 	f.tab.Run(nil, `return fetch("/demo.css");`) // the stream's end is noticed meanwhile
 	f.tab.Until(`window.timers.size === 0`)      // so nothing can open another
-	untilStreams(t, n, "a", 1)
+	n.WaitForStreams("a", 1)
 	var told []string
 	for _, h := range f.calls("onevent", "onstate") {
 		if h.Event != "heartbeat" {

@@ -30,7 +30,7 @@ func TestProgram(t *testing.T) {
 // oneNode cancels a countdown, and lets another one end.
 func oneNode(t *testing.T, program string) {
 	n := nodetest.Start(t, program)
-	listener := n.Open(live)
+	listener := n.Record(live)
 	started := start(n, "600")
 	seen := stateOf(t, listener.Wait(1, "update")[0])
 	if seen.Deadline != started.Deadline || seen.Remaining <= 0 || seen.Remaining > 600 {
@@ -63,7 +63,7 @@ func oneNodeKilled(t *testing.T, program string) {
 	<-time.After(time.Until(started.Deadline.Time))
 	n.Run()
 	awake(t, n) // by itself
-	done := n.Open(live).Wait(1, "done")
+	done := n.Record(live).Wait(1, "done")
 	if s := stateOf(t, done[0]); s != (State{Fired: 1, Last: started.Deadline}) {
 		t.Errorf("due while nothing ran: %+v, started as %+v", s, started)
 	}
@@ -71,7 +71,7 @@ func oneNodeKilled(t *testing.T, program string) {
 	started = start(n, "3")
 	n.Kill()
 	n.Run()
-	done = n.Open(live).Wait(2, "done")
+	done = n.Record(live).Wait(2, "done")
 	if s := stateOf(t, done[1]); s != (State{Fired: 2, Last: started.Deadline}) {
 		t.Errorf("due after the kill: %+v, started as %+v", s, started)
 	}
@@ -84,7 +84,7 @@ func threeNodes(t *testing.T, program string) {
 	c := nodetest.StartCluster(t, program, 3)
 	owner := c.Owner("countdown", "egg")
 	others := c.Others(owner)
-	listener := others[0].Open(live)
+	listener := others[0].Record(live)
 	started := start(others[1], "4")
 	owner.Kill()
 	if time.Now().After(started.Deadline.Time) {
@@ -97,7 +97,7 @@ func threeNodes(t *testing.T, program string) {
 	}
 	t.Logf("the event arrived %v after the deadline", late.Round(time.Millisecond))
 	owner.Run()
-	c.Settle()
+	c.WaitStable()
 	for _, n := range c.Nodes {
 		once(t, n, 1)
 	}

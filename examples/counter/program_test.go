@@ -25,7 +25,7 @@ func TestProgram(t *testing.T) {
 // oneNode counts, kills the program, and continues.
 func oneNode(t *testing.T, program string) {
 	n := nodetest.Start(t, program)
-	listener := n.Open(live)
+	listener := n.Record(live)
 	var count Count
 	n.Post(visits+"/increment"+ofCounter, "", &count)
 	first := increment(t, n, "first")
@@ -49,7 +49,7 @@ func oneNode(t *testing.T, program string) {
 		t.Errorf("after the kill it is %d, and what was counted as 2 is %d", count.Value, again)
 	}
 	n.Post(visits+"/increment"+ofCounter+"&by=40", "", &count)
-	listener = n.Open(live + "&replay=1")
+	listener = n.Record(live + "&replay=1")
 	if got := valuesOf(t, listener.Wait(1, "count")); count.Value != 42 || got[0] != 42 {
 		t.Errorf("counted %d, new clients get %d", count.Value, got)
 	}

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -29,9 +28,9 @@ const (
 func threeNodes(t *testing.T, program string) {
 	c := nodetest.StartCluster(t, program, 3)
 	owner := c.Owner("counter", "visits")
-	var listeners []*nodetest.Stream
+	var listeners []*nodetest.Recording
 	for _, n := range c.Others(owner) {
-		listeners = append(listeners, n.Open(live))
+		listeners = append(listeners, n.Record(live))
 	}
 	s := storm{t: t, nodes: c.Nodes, values: make(map[string]int64)}
 	var work sync.WaitGroup
@@ -115,22 +114,20 @@ func (s *storm) call(caller int) {
 
 // increment sends a request to random nodes until one answers.
 func (s *storm) increment(key string) (value int64, ok bool) {
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(wait.Timeout); time.Now().Before(deadline); <-tick.C {
+	var a nodetest.Answer
+	err := wait.Poll(wait.Context(s.t), "a node answers", func() (err error) {
 		node := s.nodes[rand.IntN(len(s.nodes))]
-		a, err := node.Ask(http.MethodPost, visits+"/increment"+ofCounter, key, "")
-		var count Count
-		switch {
-		case err != nil, a.Status == http.StatusServiceUnavailable, a.Status == http.StatusGatewayTimeout:
+		a, err = node.Ask(http.MethodPost, visits+"/increment"+ofCounter, key, "")
+		if err != nil || a.Status == http.StatusServiceUnavailable || a.Status == http.StatusGatewayTimeout {
 			s.failed.Add(1)
-		case a.Status == http.StatusOK && json.Unmarshal(a.Body, &count) == nil:
-			return count.Value, true
-		default:
-			s.t.Errorf("%s at %s: %v", key, node.Name, a)
-			return 0, false
+			return fmt.Errorf("%s: %v, %v", node.Name, a, err)
 		}
+		return nil
+	})
+	var count Count
+	if err != nil || a.Status != http.StatusOK || json.Unmarshal(a.Body, &count) != nil {
+		s.t.Errorf("increment with the key %s: got %v, %v, want the new value", key, a, err)
+		return 0, false
 	}
-	s.t.Errorf("%s is not answered within %v", key, wait.Timeout)
-	return 0, false
+	return count.Value, true
 }

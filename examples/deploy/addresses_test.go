@@ -21,7 +21,7 @@ func countAddresses(t *testing.T, with setup, start proxy) {
 	other := ownAddress(t)
 	n := nodetest.Start(t, with.program, "serve", "--streams-per-ip", "1", "--trusted-proxy", "127.0.0.1")
 	listen := ports.Local(ports.Take(t))
-	start(t, listen, [3]string{n.Address(), n.Address(), n.Address()})
+	start(t, listen, [3]string{n.Public, n.Public, n.Public})
 	loopback := netip.MustParseAddr("127.0.0.2")
 	for _, c := range []struct {
 		from netip.Addr

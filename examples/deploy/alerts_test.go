@@ -2,9 +2,6 @@ package deploy_test
 
 import (
 	"encoding/json"
-	"fmt"
-	"io"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -50,40 +47,15 @@ func testMetrics(t *testing.T, with setup) {
 // metricsOf starts a cluster with one node, with unreachable servers for Kafka and the webhook, and
 // returns its metrics after the first request.
 func metricsOf(t *testing.T, with setup) string {
-	port := ports.Take(t)
-	nobody := ports.Local(port + 3)
-	_, line := proctest.StartReady(t, proctest.Command(t, with.program, "serve", "--data", t.TempDir(),
-		"--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--ready-fd", proctest.ReadyFD,
-		"--node", "n1", "--cluster", ports.Local(port), "--expect", "1", "--gossip-key-file", filepath.Join(with.keys, "gossip.key"),
-		"--cluster-cert", filepath.Join(with.keys, "n1.pem"), "--cluster-key", filepath.Join(with.keys, "n1-key.pem"),
-		"--cluster-ca", filepath.Join(with.keys, "ca.pem"),
+	nobody := ports.Local(ports.Take(t))
+	n := startNodes(t, with, 1,
 		"--kafka-brokers", nobody, "--kafka-topic", "messages",
-		"--webhook-url", "http://"+nobody+"/", "--webhook-key-file", filepath.Join(with.keys, "tokens.key")))
-	var listen, admin string
-	if _, err := fmt.Sscanf(line, "listen=%s admin=%s", &listen, &admin); err != nil {
-		t.Fatalf("%q: %v", line, err)
-	}
-	get(t, "http://"+listen+"/health")
+		"--webhook-url", "http://"+nobody+"/", "--webhook-key-file", filepath.Join(with.keys, "tokens.key")).Any()
+	n.Get("/health", nil)
 	var shown string
 	wait.Until(t, "the request is counted", func() bool {
-		shown = get(t, "http://"+admin+"/metrics")
+		shown = n.AdminPage("/metrics")
 		return strings.Contains(shown, "\nparlor_http_requests_total{")
 	})
 	return shown
-}
-
-// get returns the body of an answer with the status 200.
-func get(t *testing.T, url string) string {
-	t.Helper()
-	client := http.Client{Timeout: wait.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %s, %v\n%s", url, resp.Status, err, body)
-	}
-	return string(body)
 }

@@ -2,7 +2,6 @@ package deploy_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,12 +43,8 @@ type setup struct {
 func makeKeys(t *testing.T, program string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "keys")
-	if out, err := exec.Command(program, "cert", "--out", dir, "n1", "n2", "n3").CombinedOutput(); err != nil {
-		t.Fatalf("parlor cert: %v\n%s", err, out)
-	}
-	if out, err := exec.Command(program, "token", "secret", "--out", filepath.Join(dir, "tokens.key")).CombinedOutput(); err != nil {
-		t.Fatalf("parlor token secret: %v\n%s", err, out)
-	}
+	proctest.Run(t, program, "cert", "--out", dir, "n1", "n2", "n3")
+	proctest.Run(t, program, "token", "secret", "--out", filepath.Join(dir, "tokens.key"))
 	return dir
 }
 
@@ -57,22 +52,18 @@ func makeKeys(t *testing.T, program string) string {
 func makeToken(t *testing.T, program, keys string) string {
 	t.Helper()
 	key := filepath.Join(keys, "tokens.key")
-	out, err := exec.Command(program, "token", "--key-file", key, "--sub", "ada", "--subscribe", "*", "--publish", "*").Output()
-	if err != nil {
-		t.Fatalf("parlor token: %v", err)
-	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(proctest.Run(t, program, "token", "--key-file", key, "--sub", "ada", "--subscribe", "*", "--publish", "*"))
 }
 
-// startNodes starts three nodes with certificates, and without tokens.
-func startNodes(t *testing.T, with setup, flags ...string) *nodetest.Cluster {
+// startNodes starts a cluster with certificates, and without tokens.
+func startNodes(t *testing.T, with setup, size int, flags ...string) *nodetest.Cluster {
 	t.Helper()
 	all := append([]string{
 		"serve",
 		"--cluster-cert", filepath.Join(with.keys, "{node}.pem"), "--cluster-key", filepath.Join(with.keys, "{node}-key.pem"),
 		"--cluster-ca", filepath.Join(with.keys, "ca.pem"), "--gossip-key-file", filepath.Join(with.keys, "gossip.key"),
 	}, flags...)
-	return nodetest.StartCluster(t, with.program, 3, all...)
+	return nodetest.StartCluster(t, with.program, size, all...)
 }
 
 // adapted writes a copy of a file with some replacements, and returns its path. The file must

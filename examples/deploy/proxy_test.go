@@ -1,12 +1,11 @@
 package deploy_test
 
 import (
-	"bufio"
-	"context"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -28,49 +27,23 @@ const silence = 3
 
 // testProxy runs all tests for a proxy.
 func testProxy(t *testing.T, with setup, start proxy) {
-	cluster := startNodes(t, with, "--heartbeat", "1s", "--update", "0s", "--history", "1000", "--drain", "1s")
+	cluster := startNodes(t, with, 3, "--heartbeat", "1s", "--update", "0s", "--history", "1000", "--drain", "1s")
 	var nodes [3]string
 	for i, n := range cluster.Nodes {
-		nodes[i] = n.Address()
+		nodes[i] = n.Public
 	}
 	listen := ports.Local(ports.Take(t))
 	service := start(t, listen, nodes)
-	at := nodetest.At(t, "the proxy", listen)
+	at := func(t *testing.T) *nodetest.Node { return nodetest.At(t, "the proxy", listen) }
 
-	t.Run("at once", func(t *testing.T) { atOnce(t, at) })
-	t.Run("silence", func(t *testing.T) { surviveSilence(t, at) })
-	t.Run("tokens", func(t *testing.T) { hideTokens(t, at, service, start) })
-	t.Run("a node dies", func(t *testing.T) { surviveDeath(t, at, cluster) })
+	t.Run("at once", func(t *testing.T) { atOnce(t, at(t)) })
+	t.Run("silence", func(t *testing.T) { surviveSilence(t, at(t)) })
+	t.Run("tokens", func(t *testing.T) { hideTokens(t, at(t), service, start) })
+	t.Run("a node dies", func(t *testing.T) { surviveDeath(t, at(t), cluster) })
 	t.Run("unlike nodes", func(t *testing.T) { unlikeNodes(t, start) })
 	t.Run("a client leaves", func(t *testing.T) { noticeLeaving(t, start) })
 	t.Run("no node", func(t *testing.T) { comeLater(t, start) })
 	t.Run("addresses", func(t *testing.T) { countAddresses(t, with, start) })
-}
-
-// lines opens a stream and returns a function that reads its next line.
-func lines(t *testing.T, at *nodetest.Node, path string) (next func() string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
-	t.Cleanup(cancel)
-	resp, leave := openStream(t, ctx, at.URL(path))
-	t.Cleanup(leave)
-	if kind := resp.Header.Get("Content-Type"); resp.StatusCode != http.StatusOK || !strings.HasPrefix(kind, "text/event-stream") {
-		t.Fatalf("%s: %s, %s", path, resp.Status, kind)
-	}
-	scanner := bufio.NewScanner(resp.Body)
-	return func() string {
-		t.Helper()
-		if !scanner.Scan() {
-			t.Fatalf("%s ended: %v", path, scanner.Err())
-		}
-		return scanner.Text()
-	}
-}
-
-// until reads lines until one has this prefix.
-func until(next func() string, prefix string) {
-	for !strings.HasPrefix(next(), prefix) {
-	}
 }
 
 // publish publishes through the proxy, and repeats this with the same key until there is an answer.
@@ -90,13 +63,13 @@ func publish(t *testing.T, at *nodetest.Node, room string, n int) {
 func atOnce(t *testing.T, at *nodetest.Node) {
 	for _, route := range []string{"/connect", "/events"} {
 		room := "once-" + route[1:]
-		next := lines(t, at, route+"?room="+room)
-		if line := next(); !strings.HasPrefix(line, "retry: ") {
+		s := at.Open(route + "?room=" + room)
+		if line := s.Line(); !strings.HasPrefix(line, "retry: ") {
 			t.Errorf("%s begins with %q", route, line)
 		}
 		for n := range 5 {
 			publish(t, at, room, n)
-			until(next, fmt.Sprintf(`data: {"n":%d,`, n))
+			s.SkipToLine(fmt.Sprintf(`data: {"n":%d,`, n))
 		}
 	}
 }
@@ -104,24 +77,22 @@ func atOnce(t *testing.T, at *nodetest.Node) {
 // surviveSilence keeps a stream open for twice the proxy's read timeout, with heartbeats only. Then
 // a message must arrive.
 func surviveSilence(t *testing.T, at *nodetest.Node) {
-	next := lines(t, at, "/connect?room=quiet&replay=0")
+	s := at.Open("/connect?room=quiet&replay=0")
 	for range 2*silence + 1 {
-		until(next, ":heartbeat")
+		s.SkipToLine(":heartbeat")
 	}
 	publish(t, at, "quiet", 1)
-	until(next, `data: {"n":1,`)
+	s.SkipToLine(`data: {"n":1,`)
 }
 
 // hideTokens checks that the proxy's log does not contain a token from a URL, neither for
 // successful nor for failed requests.
 func hideTokens(t *testing.T, at *nodetest.Node, service *proctest.Process, start proxy) {
-	nowhere := ports.Local(ports.Take(t))
-	listen := ports.Local(ports.Take(t))
-	alone := start(t, listen, [3]string{nowhere, nowhere, nowhere})
+	withoutNodes, alone := startBefore(t, start, ports.Local(ports.Take(t)))
 	for _, p := range []struct {
 		at      *nodetest.Node
 		service *proctest.Process
-	}{{at, service}, {nodetest.At(t, "a proxy before nothing", listen), alone}} {
+	}{{at, service}, {withoutNodes, alone}} {
 		const secret = "c4n4ry"
 		for _, path := range []string{"/connect?room=%00&token=", "/rooms?after=a&token="} {
 			if _, err := p.at.Ask(http.MethodGet, path+secret, "", ""); err != nil {
@@ -147,7 +118,7 @@ func surviveDeath(t *testing.T, at *nodetest.Node, cluster *nodetest.Cluster) {
 	const before, after = 5, 5
 	var readers []*reader
 	for range 9 {
-		readers = append(readers, &reader{t: t, at: at, path: path, stream: at.Open(path)})
+		readers = append(readers, &reader{t: t, at: at, path: path, stream: at.Record(path)})
 	}
 	for n := range before {
 		publish(t, at, "death", n)
@@ -174,7 +145,7 @@ type reader struct {
 	t       *testing.T
 	at      *nodetest.Node
 	path    string
-	stream  *nodetest.Stream
+	stream  *nodetest.Recording
 	earlier []sse.Event // of streams that ended
 	resumed int
 }
@@ -193,9 +164,9 @@ func (r *reader) wait(count int) {
 		if ended {
 			r.earlier, r.resumed = all, r.resumed+1
 			if len(all) == 0 { // it had seen nothing, and begins again
-				r.stream = r.at.Open(r.path)
+				r.stream = r.at.Record(r.path)
 			} else {
-				r.stream = r.at.Resume(r.path, all[len(all)-1].ID)
+				r.stream = r.at.Record(r.path, nodetest.LastEventID(all[len(all)-1].ID))
 			}
 		}
 		return fmt.Errorf("%d came", len(all))
@@ -222,22 +193,9 @@ func unlikeNodes(t *testing.T, start proxy) {
 		<-r.Context().Done()
 	}))
 	t.Cleanup(silent.Close)
-	addr := silent.Listener.Addr().String()
-	listen := ports.Local(ports.Take(t))
-	start(t, listen, [3]string{addr, addr, addr})
+	at, _ := startBefore(t, start, silent.Listener.Addr().String())
 
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+listen+"/connect", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("X-Forwarded-For", "192.0.2.7")
-	transport := new(http.Transport)
-	t.Cleanup(transport.CloseIdleConnections)
-	resp, err := transport.RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = resp.Body.Close() })
+	s := at.Open("/connect", "X-Forwarded-For: 192.0.2.7")
 	got := <-asked
 	if from := got.Values("X-Forwarded-For"); !slices.Equal(from, []string{"127.0.0.1"}) {
 		t.Errorf("the node is told that the request is from %q", from)
@@ -245,20 +203,10 @@ func unlikeNodes(t *testing.T, start proxy) {
 	if got.Get("X-Forwarded-Proto") != "http" {
 		t.Errorf("the node is told %v", got)
 	}
-	// That the proxy does end what is silent makes the other test mean something.
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_, _ = resp.Body.Read(make([]byte, 1)) // either way of ending will do
-	}()
-	wait.Eventually(t, "the proxy ends a silent stream", func() error {
-		select {
-		case <-ended:
-			return nil
-		default:
-			return fmt.Errorf("it is open")
-		}
-	})
+	// If the proxy did not end a silent stream, surviveSilence would prove nothing.
+	if _, err := s.TryEvent(); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("a silent stream stays open, want the proxy to end it")
+	}
 }
 
 // noticeLeaving closes a client's connection while there is no data on its stream. The node must
@@ -276,16 +224,14 @@ func noticeLeaving(t *testing.T, start proxy) {
 		ended <- r.URL.Query().Get("client")
 	}))
 	t.Cleanup(silent.Close)
-	addr := silent.Listener.Addr().String()
-	listen := ports.Local(ports.Take(t))
-	start(t, listen, [3]string{addr, addr, addr})
+	at, _ := startBefore(t, start, silent.Listener.Addr().String())
 
 	// An attempt for which the machine took longer than the proxy waits says nothing.
 	wait.Eventually(t, "the node hears that a client has left", func() error {
-		leaveOlder := openSilent(t, "http://"+listen+"/connect?client=older")
-		openSilent(t, "http://"+listen+"/connect?client=newer")()
+		older := at.Open("/connect?client=older")
+		at.Open("/connect?client=newer").Close()
 		first := <-ended
-		leaveOlder()
+		older.Close()
 		if <-ended; first != "newer" {
 			return fmt.Errorf("the %s stream ended first", first)
 		}
@@ -296,17 +242,12 @@ func noticeLeaving(t *testing.T, start proxy) {
 // comeLater uses a proxy without reachable nodes. A stream must get an empty response with status
 // 200, because EventSource reconnects only then. Publishers must get an error.
 func comeLater(t *testing.T, start proxy) {
-	nowhere := ports.Local(ports.Take(t))
-	listen := ports.Local(ports.Take(t))
-	start(t, listen, [3]string{nowhere, nowhere, nowhere})
-	at := nodetest.At(t, "a proxy before nothing", listen)
+	at, _ := startBefore(t, start, ports.Local(ports.Take(t)))
 	for _, path := range []string{"/connect?room=a", "/events?room=a"} {
-		resp, leave := openStream(t, t.Context(), at.URL(path))
-		t.Cleanup(leave)
-		body, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode != http.StatusOK || !strings.HasPrefix(string(body), "retry: ") ||
-			resp.Header.Get("Content-Type") != "text/event-stream" || resp.Header.Get("Access-Control-Allow-Origin") != "*" {
-			t.Errorf("%s: %s, %v, %q, %v", path, resp.Status, resp.Header, body, err)
+		a, err := at.Ask(http.MethodGet, path, "", "")
+		if err != nil || a.Status != http.StatusOK || !strings.HasPrefix(string(a.Body), "retry: ") ||
+			a.Header.Get("Content-Type") != "text/event-stream" || a.Header.Get("Access-Control-Allow-Origin") != "*" {
+			t.Errorf("GET %s: got %v, %v, %v, want an event stream with a retry, for all origins", path, a, a.Header, err)
 		}
 	}
 	if a, err := at.Ask(http.MethodPost, "/broadcast?room=a", "", `{"n":1}`); err != nil || a.Status < 500 {
@@ -314,23 +255,9 @@ func comeLater(t *testing.T, start proxy) {
 	}
 }
 
-// openSilent opens a stream, and returns a function that closes it.
-func openSilent(t *testing.T, url string) (leave func()) {
+// startBefore starts a proxy that has the same address for all three nodes.
+func startBefore(t *testing.T, start proxy, node string) (*nodetest.Node, *proctest.Process) {
 	t.Helper()
-	_, leave = openStream(t, t.Context(), url)
-	return leave
-}
-
-// openStream requests a stream, and returns the response and a function that closes it.
-func openStream(t *testing.T, ctx context.Context, url string) (resp *http.Response, leave func()) {
-	t.Helper()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	transport := new(http.Transport)
-	if resp, err = transport.RoundTrip(req); err != nil {
-		t.Fatal(err)
-	}
-	return resp, func() { _ = resp.Body.Close(); transport.CloseIdleConnections() }
+	listen := ports.Local(ports.Take(t))
+	return nodetest.At(t, "the proxy for "+node, listen), start(t, listen, [3]string{node, node, node})
 }

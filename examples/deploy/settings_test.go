@@ -125,10 +125,10 @@ func startBy(t *testing.T, with setup, env map[string]string) {
 func wantTokens(t *testing.T, cluster *nodetest.Cluster) {
 	t.Helper()
 	n := cluster.Nodes[0]
-	stream := n.Open("/connect?room=a")
+	stream := n.Record("/connect?room=a")
 	n.Post("/broadcast?room=a", `{"n":1}`, nil)
 	stream.Wait(1, "broadcast")
-	nobody := nodetest.At(t, "n1, without a token", n.Address())
+	nobody := n.WithToken("")
 	for _, r := range []struct{ method, path, body string }{
 		{http.MethodGet, "/connect?room=a", ""}, {http.MethodPost, "/broadcast?room=a", `{"n":2}`},
 	} {

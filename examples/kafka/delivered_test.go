@@ -28,14 +28,14 @@ func delivered(t *testing.T, program string) {
 	defer func() { broker.Close() }()
 	const every = 50 * time.Millisecond
 	c := nodetest.StartCluster(t, program, 3, "--kafka-brokers", strings.Join(broker.ListenAddrs(), ","), "--interval", every.String())
-	received(t, c.Nodes[0].Open(namedStream), 20)
+	received(t, c.Nodes[0].Record(namedStream), 20)
 	broker.Close()
-	received(t, c.Nodes[1].Open(namedStream), 20)
+	received(t, c.Nodes[1].Record(namedStream), 20)
 	if broker, err = kfake.NewCluster(opts...); err != nil {
 		t.Fatal(err)
 	}
 	owner := c.Owner("room", "global")
-	listener := c.Others(owner)[0].Open(namedStream)
+	listener := c.Others(owner)[0].Record(namedStream)
 	received(t, listener, 1)
 	owner.Kill()
 	list := received(t, listener, 40)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -45,29 +44,18 @@ var eventBytes = regexp.MustCompile(`^id: \d+-\d+\ndata: {"payload":{"date":\d{1
 // events checks the exact bytes of /events.
 func events(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--interval", "50ms")
-	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL(plainStream), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultTransport.(*http.Transport).Clone().RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
+	s := n.Open(plainStream)
 	for name, want := range map[string]string{
 		"Content-Type": "text/event-stream;charset=utf-8", "Cache-Control": "no-cache, no-transform, no-store, private",
 		"Access-Control-Allow-Origin": "*", "X-Accel-Buffering": "no",
 	} {
-		if got := resp.Header.Get(name); got != want {
+		if got := s.Header(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
-	lines := bufio.NewScanner(resp.Body)
 	var block strings.Builder
-	for seen := 0; seen < 5 && lines.Scan(); {
-		if text := lines.Text(); text != "" {
+	for seen := 0; seen < 5; {
+		if text := s.Line(); text != "" {
 			block.WriteString(text + "\n")
 			continue
 		}
@@ -78,9 +66,6 @@ func events(t *testing.T, program string) {
 		}
 		block.Reset()
 	}
-	if lines.Err() != nil {
-		t.Error(lines.Err())
-	}
 }
 
 // payload is the content of an event.
@@ -90,7 +75,7 @@ type payload struct {
 }
 
 // received waits until a stream has this number of events, and returns them.
-func received(t *testing.T, s *nodetest.Stream, count int) []payload {
+func received(t *testing.T, s *nodetest.Recording, count int) []payload {
 	t.Helper()
 	var list []payload
 	for _, e := range s.Wait(count, "broadcast") {
@@ -122,10 +107,10 @@ func wantRising(t *testing.T, list []payload, every time.Duration) {
 func killed(t *testing.T, program string) {
 	const every = 50 * time.Millisecond
 	n := nodetest.Start(t, program, "--interval", every.String())
-	first := received(t, n.Open(namedStream), 3)
+	first := received(t, n.Record(namedStream), 3)
 	n.Kill()
 	n.Run()
-	second := received(t, n.Open("/connect?room=global"), 13) // the last ten, and more
+	second := received(t, n.Record("/connect?room=global"), 13) // the last ten, and more
 	wantRising(t, first, every)
 	wantRising(t, second, every)
 	if last := first[len(first)-1].Times; second[0].Times > last+1 || second[12].Times <= last {
@@ -141,7 +126,7 @@ func threeNodes(t *testing.T, program string) {
 	// so that each node is killed in turn.
 	for _, victim := range c.Nodes {
 		others := c.Others(victim)
-		one, other := others[0].Open(namedStream), others[1].Open(namedStream)
+		one, other := others[0].Record(namedStream), others[1].Record(namedStream)
 		received(t, one, 3)
 		victim.Kill()
 		before := len(received(t, one, 3))
@@ -150,7 +135,7 @@ func threeNodes(t *testing.T, program string) {
 		one.Close()
 		other.Close()
 		victim.Run()
-		c.Settle()
+		c.WaitStable()
 	}
 }
 
@@ -173,7 +158,7 @@ const emptyStats = `"currentAggregation":{"currentBuffer":0,"stats":{"totalEvent
 func noKafka(t *testing.T, program string) {
 	for _, flags := range [][]string{nil, {"--kafka-brokers", "127.0.0.1:1"}} {
 		n := nodetest.Start(t, program, append(flags, "--interval", "50ms")...)
-		received(t, n.Open(namedStream), 3)
+		received(t, n.Record(namedStream), 3)
 		wantStatus(t, n, `{"producer":{"connected":false},"consumer":{"connected":false,`+emptyStats+`}}`)
 	}
 }

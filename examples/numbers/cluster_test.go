@@ -24,7 +24,7 @@ func threeNodes(t *testing.T, program string) {
 	for _, n := range c.Nodes {
 		untilListeners(t, n, "test1", 3)
 	}
-	all[0].close()
+	all[0].Close()
 	untilListeners(t, c.Nodes[0], "test1", 2)
 	wantSameNumbers(t, 2, all[1:]...)
 
@@ -57,5 +57,5 @@ func ownerDies(t *testing.T, c *nodetest.Cluster, id string) {
 		t.Errorf("stream %q says %s", id, s.data)
 	}
 	owner.Run()
-	c.Settle()
+	c.WaitStable()
 }

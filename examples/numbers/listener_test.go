@@ -1,27 +1,15 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"io"
-	"net/http"
 	"net/url"
 	"testing"
 
-	"github.com/parlor-sse/parlor/actors/sse"
-	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // listener is a client of a stream. Only the test's goroutine may use it.
-type listener struct {
-	t      *testing.T
-	header http.Header
-	raw    bytes.Buffer // all bytes of the body that were read
-	events *sse.Decoder
-	close  func()
-}
+type listener struct{ *nodetest.Stream }
 
 // receivedNumber is a number that a client has got.
 type receivedNumber struct {
@@ -32,27 +20,7 @@ type receivedNumber struct {
 // listen opens a stream and reads its first event.
 func listen(t *testing.T, n *nodetest.Node, id string) *listener {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout)
-	t.Cleanup(cancel)
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL("/sse/"+url.PathEscape(id)), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &listener{t: t, header: resp.Header, close: func() {
-		cancel()
-		_ = resp.Body.Close()
-	}}
-	t.Cleanup(l.close)
-	if resp.StatusCode != http.StatusOK {
-		t.Fatalf("stream %q is answered with %s", id, resp.Status)
-	}
-	l.events = sse.NewDecoder(io.TeeReader(resp.Body, &l.raw), sse.Options{Bookmark: func(at string) {
-		t.Errorf("stream %q has the bookmark %q", id, at)
-	}})
+	l := &listener{n.Open("/sse/" + url.PathEscape(id))}
 	var first struct{ Type, StreamID, Timestamp string }
 	if data := l.event(); json.Unmarshal([]byte(data), &first) != nil || first.Type != "connected" || first.StreamID != id {
 		t.Fatalf("stream %q begins with %s", id, data)
@@ -62,30 +30,27 @@ func listen(t *testing.T, n *nodetest.Node, id string) *listener {
 
 // event returns the data of the next event.
 func (l *listener) event() string {
-	l.t.Helper()
-	e, err := l.events.Next()
-	if err != nil {
-		l.t.Fatalf("the stream ended: %v", err)
-	}
-	if e.Name != "" || e.ID != "" {
-		l.t.Fatalf("an event has the name %q and the id %q: %s", e.Name, e.ID, e.Data)
+	l.T.Helper()
+	e := l.Event()
+	if e.Name != "" || e.ID != "" || e.Data == nil {
+		l.T.Fatalf("an event has the name %q and the id %q: %s", e.Name, e.ID, e.Data)
 	}
 	return string(e.Data)
 }
 
 // next returns the next number.
 func (l *listener) next() receivedNumber {
-	l.t.Helper()
+	l.T.Helper()
 	s := receivedNumber{data: l.event()}
 	if err := json.Unmarshal([]byte(s.data), &s.number); err != nil || s.Number < minNumber || s.Number > maxNumber {
-		l.t.Fatalf("not a number from %d to %d: %s, %v", minNumber, maxNumber, s.data, err)
+		l.T.Fatalf("not a number from %d to %d: %s, %v", minNumber, maxNumber, s.data, err)
 	}
 	return s
 }
 
 // from returns the next number that is not older than the timestamp.
 func (l *listener) from(timestamp string) receivedNumber {
-	l.t.Helper()
+	l.T.Helper()
 	for {
 		// Timestamps are all of one form, so that their order is that of the text.
 		if s := l.next(); s.Timestamp >= timestamp {

@@ -57,7 +57,7 @@ func disconnecting(t *testing.T, b *chromium.Browser, program string) {
 	// Numbers that are said meanwhile do not show.
 	l := listen(t, n, "test1")
 	missed := l.next()
-	l.close()
+	l.Close()
 	if after := p.numbers(); !slices.Equal(after, before) {
 		t.Errorf("%d numbers were shown when it was disconnected, later %d", len(before), len(after))
 	}

@@ -23,13 +23,13 @@ func exactBytes(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--interval", "50ms")
 	l := listen(t, n, "test1")
 	l.next()
-	if !firstBytes.Match(l.raw.Bytes()) {
-		t.Errorf("the stream begins with\n%s", l.raw.Bytes())
+	if !firstBytes.MatchString(l.Raw()) {
+		t.Errorf("the stream begins with\n%s", l.Raw())
 	}
 	for name, want := range map[string]string{
 		"Content-Type": "text/event-stream", "Access-Control-Allow-Origin": "*", "Cache-Control": "no-cache, no-transform, no-store, private",
 	} {
-		if got := l.header.Get(name); got != want {
+		if got := l.Header(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
@@ -48,7 +48,7 @@ func anyID(t *testing.T, program string) {
 				t.Errorf("the numbers of %q have the id %q", id, s.ID)
 			}
 		}
-		l.close()
+		l.Close()
 	}
 }
 
@@ -135,8 +135,8 @@ func timer(t *testing.T, program string) {
 		if other := another.from(number.Timestamp); other != number {
 			t.Errorf("two who listen get %s and %s", number.data, other.data)
 		}
-		l.close()
-		another.close()
+		l.Close()
+		another.Close()
 		untilListeners(t, n, "test1", 0)
 	}
 }
@@ -146,7 +146,7 @@ func nothingKept(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--interval", "20ms")
 	l := listen(t, n, "test1")
 	l.next()
-	l.close()
+	l.Close()
 	untilListeners(t, n, "test1", 0)
 	began := stamp(time.Now())
 	if s := listen(t, n, "test1").next(); s.Timestamp < began {

@@ -2,10 +2,8 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
@@ -17,24 +15,14 @@ const adminPayload = `{"sub":"root","role":"admin"}`
 // requestTo sends a request and returns the answer. An empty token or body is left out.
 func requestTo(t *testing.T, n *nodetest.Node, method, path, token, body string) (nodetest.Answer, error) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, n.URL(path), strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	header := make(http.Header)
 	if token != "" {
-		req.Header.Set("x-auth-token", token)
+		header.Set("x-auth-token", token)
 	}
 	if body != "" {
-		req.Header.Set("Content-Type", "application/json")
+		header.Set("Content-Type", "application/json")
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Timeout}
-	resp, err := client.Do(req)
-	if err != nil {
-		return nodetest.Answer{}, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	return nodetest.Answer{Status: resp.StatusCode, Header: resp.Header, Body: text}, err
+	return n.Send(t.Context(), method, path, header, []byte(body))
 }
 
 // post sends a POST request that must succeed.
@@ -48,9 +36,9 @@ func post(t *testing.T, n *nodetest.Node, path, token, body string) string {
 }
 
 // connect opens a user's stream.
-func connect(t *testing.T, n *nodetest.Node, user string) *nodetest.Stream {
+func connect(t *testing.T, n *nodetest.Node, user string) *nodetest.Recording {
 	t.Helper()
-	s := n.Open("/api/sse/stream?" + url.Values{tokenParam: {tokenOf(t, user)}}.Encode())
+	s := n.Record("/api/sse/stream?" + url.Values{tokenParam: {tokenOf(t, user)}}.Encode())
 	s.Wait(1, "connected")
 	return s
 }

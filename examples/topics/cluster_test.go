@@ -12,7 +12,7 @@ import (
 func expiry(t *testing.T, program string) {
 	n := nodetest.Start(t, program)
 	token := sign(t, testSecret, fmt.Sprintf(`{"id":1,"exp":%d}`, time.Now().Add(3*time.Second).Unix()))
-	s := n.Open("/api/sse/stream?token=" + token)
+	s := n.Record("/api/sse/stream?token=" + token)
 	s.Wait(1, "token-expired")
 	if got := s.Events("connected", "token-expiring"); len(got) != 2 {
 		t.Errorf("before it there was %v", got)
@@ -70,11 +70,11 @@ func threeNodes(t *testing.T, program string) {
 		if got := other.Events("newEvent"); len(got) != 0 {
 			t.Errorf("a client without a subscription got %v", got)
 		}
-		for _, s := range []*nodetest.Stream{one, other, lost} {
+		for _, s := range []*nodetest.Recording{one, other, lost} {
 			s.Close()
 		}
 		victim.Run()
-		c.Settle()
+		c.WaitStable()
 		untilStats(t, victim, `{"totalClients":0,"totalTopics":0,"topics":{}}`)
 	}
 }

@@ -59,8 +59,8 @@ func delayedAnswersLost(t *testing.T, program string) {
 				t.Errorf("without %s: %s", victim.Name, got)
 			}
 		}
-		c.Settle() // or it would come back before its death was noted, and the next one's be too much
+		c.WaitStable() // or it would come back before its death was noted, and the next one's be too much
 		victim.Run()
-		c.Settle()
+		c.WaitStable()
 	}
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -36,38 +34,19 @@ func TestProgram(t *testing.T) {
 // exactBytes checks the exact bytes of a stream.
 func exactBytes(t *testing.T, program string) {
 	n := nodetest.Start(t, program, "--heartbeat", "1s")
-	for _, place := range []string{"token", "Authorization", "x-auth-token"} {
-		ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
-		defer cancel()
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL("/api/sse/stream"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		switch token := tokenOf(t, "ann"); place {
-		case "token":
-			req.URL.RawQuery = "token=" + token
-		case "Authorization":
-			req.Header.Set(place, "Bearer "+token)
-		default:
-			req.Header.Set(place, token)
-		}
-		transport := &http.Transport{}
-		defer transport.CloseIdleConnections()
-		resp, err := transport.RoundTrip(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if got := resp.Header.Get("Content-Type"); got != "text/event-stream" {
-			t.Errorf("%s: %s, %s", place, resp.Status, got)
-		}
-		var got strings.Builder
-		for lines := bufio.NewScanner(resp.Body); !strings.HasSuffix(got.String(), ":heartbeat\n") && lines.Scan(); {
-			got.WriteString(lines.Text() + "\n")
+	token := tokenOf(t, "ann")
+	for place, tc := range map[string]struct{ query, header string }{
+		"the URL":       {"?token=" + token, "Accept: */*"},
+		"Authorization": {"", nodetest.Bearer(token)},
+		"x-auth-token":  {"", "x-auth-token: " + token},
+	} {
+		s := n.Open("/api/sse/stream"+tc.query, tc.header)
+		if got := s.Header("Content-Type"); got != "text/event-stream" {
+			t.Errorf("with the token in %s: got %s, want text/event-stream", place, got)
 		}
 		want := `^event: connected\ndata: {"userId":"ann","timestamp":"[-0-9T:.]+Z","message":"[^"]+"}\n\n:heartbeat\n$`
-		if !regexp.MustCompile(want).MatchString(got.String()) {
-			t.Errorf("%s: the stream is %q", place, got.String())
+		if got := s.SkipToLine(":heartbeat"); !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("with the token in %s: got %q, want %s", place, got, want)
 		}
 	}
 }
@@ -95,7 +74,7 @@ func events(t *testing.T, program string) {
 		t.Error(got)
 	}
 	newEvent := `newEvent {"eventId":"` + created.Event.ID + `","title":"Clean <up>","date":"2026-12-01"}`
-	for s, want := range map[*nodetest.Stream]string{
+	for s, want := range map[*nodetest.Recording]string{
 		ann: newEvent, bob: newEvent, eve: `notification {"text":"You have a new message","priority":"high"}`,
 	} {
 		want := want + "\n" + `announcement {"message":"Maintenance"}` + "\n"
@@ -121,7 +100,7 @@ func events(t *testing.T, program string) {
 	if got := bob.Events("newEvent"); len(got) != 1 {
 		t.Errorf("who is no subscriber any more got %v", got)
 	}
-	for _, s := range []*nodetest.Stream{ann, bob, eve} {
+	for _, s := range []*nodetest.Recording{ann, bob, eve} {
 		s.Close()
 	}
 	untilStats(t, n, `{"totalClients":0,"totalTopics":0,"topics":{}}`)
@@ -176,9 +155,9 @@ func atOnce(t *testing.T, program string) {
 func many(t *testing.T, program string) {
 	const clients = 300
 	n := nodetest.Start(t, program)
-	streams := make([]*nodetest.Stream, clients)
+	streams := make([]*nodetest.Recording, clients)
 	for i := range streams {
-		streams[i] = n.Open("/api/sse/stream?token=" + tokenOf(t, fmt.Sprint("user", i)))
+		streams[i] = n.Record("/api/sse/stream?token=" + tokenOf(t, fmt.Sprint("user", i)))
 	}
 	failed := make(chan error, clients)
 	var group sync.WaitGroup

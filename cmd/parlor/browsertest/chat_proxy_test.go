@@ -64,7 +64,7 @@ func TestChatThroughBadProxy(t *testing.T) {
 	proxy.refuse.Store(true)
 	front.CloseClientConnections()
 	wait.Until(t, "the stream is refused", func() bool { return proxy.refused.Load() > 0 })
-	s.publish("lobby", "", `{"message":"missed","from":"Grace"}`)
+	s.Publish("lobby", `{"message":"missed","from":"Grace"}`)
 	proxy.refuse.Store(false)
 	b.untilTalk("Ada: once", "Ada: more", "Grace: missed")
 	b.calm("502", "net::ERR_", "has been blocked by CORS policy")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // startChat starts the chat example and returns its URL.
@@ -88,7 +89,7 @@ func TestChat(t *testing.T) {
 	ada.Run(nil, "location.reload();")
 	ada.untilTalk(want...)
 	ada.Click("#leave")
-	s.untilConnections("lobby", 1)
+	s.WaitForStreams("lobby", 1)
 }
 
 // TestChatMissesMessages disconnects the page until messages are trimmed. Then it reconnects to a
@@ -101,9 +102,9 @@ func TestChatMissesMessages(t *testing.T) {
 	b.say("1")
 	b.untilTalk("Ada: 1")
 	s.Kill()
-	s.apart(func() {
+	s.RunHidden(func(s *nodetest.Node) {
 		for _, object := range []string{`{"message":"2"}`, `{"message":"3"}`, `{"message":"4","from":"Grace"}`} {
-			s.publish("lobby", "", object)
+			s.Publish("lobby", object)
 		}
 	})
 	s.Run()
@@ -111,8 +112,8 @@ func TestChatMissesMessages(t *testing.T) {
 	b.UntilText(".divider", "1 earlier message is no longer kept")
 
 	s.Kill()
-	s.Forget()
-	s.apart(func() { s.publish("lobby", "", `{"message":"anew","from":"Grace"}`) })
+	s.LoseData()
+	s.RunHidden(func(s *nodetest.Node) { publishEvent(s, "lobby", "", `{"message":"anew","from":"Grace"}`) })
 	s.Run()
 	b.UntilText(".divider", "The room starts again here")
 	b.untilTalk("Grace: anew")
@@ -120,6 +121,7 @@ func TestChatMissesMessages(t *testing.T) {
 }
 
 func TestChatSaysWhatIsRefused(t *testing.T) {
+	t.Parallel()
 	b := newBrowser(t)
 	s := startServer(t)
 	b.enter(startChat(t, s.URL("")), "lobby", "Ada")

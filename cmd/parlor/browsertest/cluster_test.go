@@ -15,22 +15,18 @@ func TestEventSourceAndCluster(t *testing.T) {
 	t.Parallel()
 	b := newBrowser(t)
 	cluster := nodetest.StartCluster(t, parlor(t), 3, "serve")
-	front := &server{cluster.Nodes[0], t}
-	owner, room := front.Node, ""
-	for i := 0; owner == front.Node; i++ {
-		room = fmt.Sprintf("room%d", i)
-		owner = cluster.Owner("room", room)
-	}
-	third := &server{cluster.Others(front.Node, owner)[0], t}
+	front, owner, third := cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]
+	room := cluster.RoomOf(owner)
 	b.Open(front.URL("/"))
 	b.listen("/connect?room="+room, "broadcast", "gap", "reset", "unavailable")
 	b.untilTurns(1)
-	front.publishNumbers(room, 1, 3)
+	front.PublishNumbers(room, 1, 3)
 	b.wantNumbers("broadcast", 1, 3)
 
 	owner.Kill()
-	third.publishNumbers(room, 4, 6)
-	front.publishNumbers(room, 7, 9)
+	for i, n := range []*nodetest.Node{third, third, third, front, front, front} {
+		publishEvent(n, room, "", fmt.Sprintf(`{"n":%d}`, 4+i)) // must succeed without a retry
+	}
 	events := b.wantNumbers("broadcast", 1, 9)
 	for i, e := range events {
 		if seqOf(e.ID) != i+1 {
@@ -42,11 +38,11 @@ func TestEventSourceAndCluster(t *testing.T) {
 	}
 
 	owner.Run()
-	cluster.Settle()
+	cluster.WaitStable()
 	front.End()
-	third.publishNumbers(room, 10, 12)
+	third.PublishNumbers(room, 10, 12)
 	front.Run()
-	third.publishNumbers(room, 13, 13)
+	third.PublishNumbers(room, 13, 13)
 	for i, e := range b.wantNumbers("broadcast", 1, 13) {
 		if seqOf(e.ID) != i+1 {
 			t.Errorf("message %d has the id %s", i+1, e.ID)

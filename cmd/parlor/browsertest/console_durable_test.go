@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // openStream opens a durable stream in the console.
@@ -29,20 +31,11 @@ func TestConsoleDurableStream(t *testing.T) {
 	t.Parallel()
 	s, b, token := openGuarded(t)
 	s.Token = token(everything...)
-	send := func(method, path, contentType, body string, closing bool) {
+	send := func(s *nodetest.Node, method, path, contentType, body string, closing bool) {
 		t.Helper()
-		r, err := http.NewRequest(method, s.URL("/v1/stream/"+path), strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header = http.Header{"Authorization": {"Bearer " + s.Token}, "Content-Type": {contentType}, "Stream-Closed": {strconv.FormatBool(closing)}}
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode >= 300 {
-			t.Fatalf("%s %s: %s", method, path, resp.Status)
+		header := http.Header{"Content-Type": {contentType}, "Stream-Closed": {strconv.FormatBool(closing)}}
+		if a, err := s.Send(t.Context(), method, "/v1/stream/"+path, header, []byte(body)); err != nil || a.Status >= 300 {
+			t.Fatalf("%s %s: got %v, %v, want success", method, path, a, err)
 		}
 	}
 	b.untilNote("missing", "needs a token")
@@ -52,7 +45,7 @@ func TestConsoleDurableStream(t *testing.T) {
 	b.publishes("Hello World")
 	b.UntilText("#publish-result", "Appended")
 	b.untilData("Hello World")
-	send(http.MethodPost, "chats/42", "application/json", `[{"message":"two","n":12345678901234567890},3]`, false)
+	send(s, http.MethodPost, "chats/42", "application/json", `[{"message":"two","n":12345678901234567890},3]`, false)
 	b.untilData("3", "two", `{"n":12345678901234567890}`, "Hello World")
 	b.UntilText("#connections", "application/json, 71 bytes")
 	b.UntilText("#code", s.URL("/v1/stream/chats/42?offset=-1&live=sse"))
@@ -60,24 +53,24 @@ func TestConsoleDurableStream(t *testing.T) {
 
 	s.Kill()
 	b.untilState("waiting")
-	s.apart(func() { send(http.MethodPost, "chats/42", "application/json", `"missed"`, false) })
+	s.RunHidden(func(s *nodetest.Node) { send(s, http.MethodPost, "chats/42", "application/json", `"missed"`, false) })
 	s.Run()
 	b.untilData(`"missed"`, "3", "two", `{"n":12345678901234567890}`, "Hello World")
 
-	send(http.MethodPut, "jobs/7", "text/plain", "one\n", false)
+	send(s, http.MethodPut, "jobs/7", "text/plain", "one\n", false)
 	b.openStream("jobs/7")
 	b.untilData("one\n")
 	b.publishes(`{"two`) // which is no JSON, but text
 	b.untilData("one\n" + `{"two`)
 	b.UntilText("#streams", "chats/42jobs/7")
 	b.Look("console durable text")
-	send(http.MethodPost, "jobs/7", "text/plain", "", true)
+	send(s, http.MethodPost, "jobs/7", "text/plain", "", true)
 	b.untilState("closed")
 	b.publishes("late")
 	b.UntilText("#publish-result", "The stream is closed")
 	b.Run(nil, "history.back();")
 	b.untilData(`"missed"`, "3", "two", `{"n":12345678901234567890}`, "Hello World")
-	send(http.MethodPut, "bytes", "application/octet-stream", "ü🎉", false)
+	send(s, http.MethodPut, "bytes", "application/octet-stream", "ü🎉", false)
 	b.Write("#prefix", "by")
 	b.Until(`document.getElementById("streams").textContent === "bytes"`)
 	b.Click("#streams a")

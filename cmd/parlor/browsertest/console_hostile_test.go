@@ -27,12 +27,13 @@ func hostileObject(t *testing.T) string {
 }
 
 func TestConsoleRunsNothingItIsSent(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t, "--update", "200ms")
 	object := hostileObject(t)
-	s.publish("kitchen", "", object)
-	b.enterRoom("kitchen")                  // replayed
-	s.publish("kitchen", "onerror", object) // live
-	s.publish("kitchen", "", `{"message":["<u>"]}`)
+	s.Publish("kitchen", object)
+	b.enterRoom("kitchen")                        // replayed
+	publishEvent(s, "kitchen", "onerror", object) // live
+	s.Publish("kitchen", `{"message":["<u>"]}`)
 	b.publishes(hostile) // typed in the console
 	b.Until(`document.querySelectorAll('#events [data-kind="message"]').length === 4`)
 	b.showsAsText("#events")

@@ -12,7 +12,7 @@ import (
 )
 
 // openConsole opens the console of a new server in a new browser.
-func openConsole(t *testing.T, flags ...string) (*server, *browser) {
+func openConsole(t *testing.T, flags ...string) (*nodetest.Node, *browser) {
 	t.Helper()
 	b := newBrowser(t)
 	s := startServer(t, flags...)
@@ -58,6 +58,7 @@ func (b *browser) untilMessages(want ...string) {
 
 // TestConsoleFirstClick does what a new user does first.
 func TestConsoleFirstClick(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t)
 	b.untilState("open")
 	b.Click("#publish")
@@ -86,6 +87,7 @@ func TestConsoleFirstClick(t *testing.T) {
 
 // TestConsoleAsksBeforeItChangesJSON enters text that looks like JSON but is not an object.
 func TestConsoleAsksBeforeItChangesJSON(t *testing.T) {
+	t.Parallel()
 	_, b := openConsole(t)
 	b.untilState("open")
 	for _, text := range []string{`{"n":1,}`, `{'n':1}`, `{“n”:1}`, `'{"n":1}'`, `[{"n":1}]`, `{"n":1}{"n":2}`} {
@@ -103,6 +105,7 @@ func TestConsoleAsksBeforeItChangesJSON(t *testing.T) {
 
 // TestConsoleKinds uses a program with its own kind of rooms.
 func TestConsoleKinds(t *testing.T) {
+	t.Parallel()
 	b := newBrowser(t)
 	counter := nodetest.Start(t, proctest.Build(t, "../../../examples/counter"))
 	counter.Post("/rooms/visits/fetch/increment?kind=counter", "", nil)
@@ -119,6 +122,7 @@ func TestConsoleKinds(t *testing.T) {
 }
 
 func TestConsoleCountsConnections(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t, "--update", "200ms")
 	b.UntilText("#connections", "1 client")
 	other := s.Open("/connect?room=lobby")
@@ -132,24 +136,24 @@ func TestConsoleComesBack(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
 	b.untilState("open")
-	say := func(from, to int) {
+	say := func(s *nodetest.Node, from, to int) {
 		for n := from; n <= to; n++ {
-			s.publish("lobby", "", fmt.Sprintf(`{"message":"%d"}`, n))
+			s.Publish("lobby", fmt.Sprintf(`{"message":"%d"}`, n))
 		}
 	}
-	say(1, 1)
+	say(s, 1, 1)
 	b.untilMessages("1")
 	s.Kill()
 	b.untilState("waiting")
 	b.UntilText("#status", "Connection lost. Trying again in")
-	s.apart(func() { say(2, 3) })
+	s.RunHidden(func(s *nodetest.Node) { say(s, 2, 3) })
 	s.Run()
 	b.untilMessages("1", "2", "3")
 
 	b.Click("#disconnect")
 	b.untilState("idle")
-	s.untilConnections("lobby", 0)
-	say(4, 16)
+	s.WaitForStreams("lobby", 0)
+	say(s, 4, 16)
 	b.Click("#disconnect") // the button says "Connect" now
 	b.UntilText(`#events [data-kind="gap"]`, "3 messages missing here")
 	b.untilMessages(strings.Fields("1 2 3 7 8 9 10 11 12 13 14 15 16")...)
@@ -158,15 +162,17 @@ func TestConsoleComesBack(t *testing.T) {
 
 // TestConsoleRoomText checks that the console opens a room for a text that is not a valid name.
 func TestConsoleRoomText(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t)
 	b.Write("#room", "Team 7/Café")
 	b.Click("#connect")
-	s.untilConnections("Team~207~2FCaf~C3~A9", 1)
+	s.WaitForStreams("Team~207~2FCaf~C3~A9", 1)
 	b.calm()
 }
 
 // TestConsoleSaysWhatIsRefused checks that the console shows errors of the server.
 func TestConsoleSaysWhatIsRefused(t *testing.T) {
+	t.Parallel()
 	_, b := openConsole(t)
 	b.untilState("open")
 	b.Write("#publish-event", "gap")

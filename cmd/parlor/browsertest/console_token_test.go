@@ -2,11 +2,13 @@ package browsertest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // secret is the key of the tokens in these tests.
@@ -14,7 +16,7 @@ const secret = "a secret for tests, of thirty-two bytes and more"
 
 // openGuarded opens the console of a new server that requires tokens. It returns a function that
 // makes a token with flags of parlor token.
-func openGuarded(t *testing.T, flags ...string) (*server, *browser, func(flags ...string) string) {
+func openGuarded(t *testing.T, flags ...string) (*nodetest.Node, *browser, func(flags ...string) string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "tokens.key")
 	if err := os.WriteFile(file, []byte(secret), 0o600); err != nil {
@@ -23,11 +25,7 @@ func openGuarded(t *testing.T, flags ...string) (*server, *browser, func(flags .
 	s, b := openConsole(t, append(flags, "--jwt-key-file", file)...)
 	return s, b, func(flags ...string) string {
 		t.Helper()
-		out, err := exec.Command(parlor(t), append([]string{"token", "--key-file", file}, flags...)...).Output()
-		if err != nil {
-			t.Fatalf("parlor token %q: %v", flags, err)
-		}
-		return strings.TrimSpace(string(out))
+		return strings.TrimSpace(proctest.Run(t, parlor(t), append([]string{"token", "--key-file", file}, flags...)...))
 	}
 }
 
@@ -79,6 +77,7 @@ func (b *browser) wantNewTickets(least int) {
 }
 
 func TestConsoleWithoutTokensHidesTheirForm(t *testing.T) {
+	t.Parallel()
 	_, b := openConsole(t)
 	b.untilState("open")
 	b.Until(`!document.getElementById("token-form").checkVisibility()`)
@@ -155,7 +154,7 @@ func TestConsoleTokenExpires(t *testing.T) {
 	b.untilNote("refused", "expired")
 
 	writer := token(everything...)
-	s.publishAs(writer, "kitchen", `{"message":"meanwhile"}`)
+	s.WithToken(writer).Publish("kitchen", `{"message":"meanwhile"}`)
 	b.useToken(writer)
 	b.untilState("open")
 	b.untilMessages("in time", "late", "meanwhile")
@@ -164,6 +163,7 @@ func TestConsoleTokenExpires(t *testing.T) {
 
 // TestConsoleReplaced opens two windows for a user who can have only one stream.
 func TestConsoleReplaced(t *testing.T) {
+	t.Parallel()
 	s, older, token := openGuarded(t, "--one-stream-per-user")
 	older.useToken(token(everything...))
 	older.enterRoom("kitchen")
@@ -179,6 +179,7 @@ func TestConsoleReplaced(t *testing.T) {
 // TestConsoleTokenGrantsLittle checks that the console shows which rights are missing, and that
 // everything else works.
 func TestConsoleTokenGrantsLittle(t *testing.T) {
+	t.Parallel()
 	_, b, token := openGuarded(t)
 	b.useToken(token("--subscribe", "kitchen"))
 	b.enterRoom("kitchen")
@@ -188,12 +189,4 @@ func TestConsoleTokenGrantsLittle(t *testing.T) {
 	b.untilState("open")
 	b.untilNote("used", "in use")
 	b.calm("401", "403")
-}
-
-// publishAs publishes with a token.
-func (s *server) publishAs(token, room, object string) {
-	s.t.Helper()
-	as := *s.Node
-	as.Token = token
-	as.Post("/broadcast?room="+room, object, nil)
 }

@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // elsewhere serves an empty page with another origin and returns its URL.
@@ -20,16 +22,17 @@ func elsewhere(t *testing.T) string {
 
 // TestCrossOrigin uses the server from a page with another origin.
 func TestCrossOrigin(t *testing.T) {
+	t.Parallel()
 	b := newBrowser(t)
 	page := elsewhere(t)
 	open := startServer(t)
 	listed := startServer(t, "--cors-origin", page)
 	closed := startServer(t, "--cors-origin", "https://example.com")
 	b.Open(page)
-	for _, s := range []*server{open, listed} {
+	for _, s := range []*nodetest.Node{open, listed} {
 		b.listen(s.URL("/connect?room=a"), "broadcast")
 		b.untilTurns(1)
-		s.publishNumbers("a", 1, 1)
+		s.PublishNumbers("a", 1, 1)
 		if got := b.post(s.URL("/broadcast?room=a")); !strings.Contains(got, `"success":true`) {
 			t.Errorf("publishing from another origin: %s", got)
 		}
@@ -43,7 +46,7 @@ func TestCrossOrigin(t *testing.T) {
 	if got := b.post(closed.URL("/broadcast?room=a")); !strings.Contains(got, "Failed to fetch") {
 		t.Errorf("publishing from an origin that is not listed: %s", got)
 	}
-	closed.untilConnections("a", 0)
+	closed.WaitForStreams("a", 0)
 }
 
 // post publishes {"n":2} from the page, with a header that causes a preflight request. It returns

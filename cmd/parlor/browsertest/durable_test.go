@@ -23,18 +23,18 @@ func TestEventSourceResumesDurableStream(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	send(s.Node, http.MethodPut, `[1]`)
+	send(s, http.MethodPut, `[1]`)
 	var got struct{ Ticket string }
 	s.Post("/ticket?stream=chats/42", "", &got)
 	b.listen(path+"?offset=-1&live=sse&ticket="+got.Ticket, "data", "control")
 	b.events("data", 1)
-	send(s.Node, http.MethodPost, `2`)
+	send(s, http.MethodPost, `2`)
 	b.events("control", 2)
 	s.Kill()
-	s.apart(func() { send(s.Node, http.MethodPost, `[3,4]`) })
+	s.RunHidden(func(s *nodetest.Node) { send(s, http.MethodPost, `[3,4]`) })
 	s.Run()
 	b.events("data", 3)
-	send(s.Node, http.MethodPost, `{"n":5}`)
+	send(s, http.MethodPost, `{"n":5}`)
 	var data []string
 	for _, e := range b.events("data", 4) {
 		data = append(data, e.Data)

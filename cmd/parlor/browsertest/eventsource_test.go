@@ -7,6 +7,7 @@ import (
 )
 
 func TestEventSourceByName(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t, "--update", "200ms")
 	b.listen("/connect?room=a", "message", "update", "broadcast", "order")
 	if turns := b.untilTurns(1); turns[0] != "open after 0" {
@@ -26,12 +27,12 @@ func TestEventSourceByName(t *testing.T) {
 	if update.ConnectionCount != 1 || len(update.DurableObjectID) != 64 || !strings.HasSuffix(update.Timestamp, "Z") {
 		t.Errorf("update: %+v", update)
 	}
-	id := s.publish("a", "", `{"message":"Hello\nWorld ü","timestamp":"now"}`)
+	id := publishEvent(s, "a", "", `{"message":"Hello\nWorld ü","timestamp":"now"}`)
 	want := event{Event: "broadcast", ID: id, Data: `{"message":"Hello\nWorld ü","timestamp":"now"}`}
 	if got := b.events("broadcast", 1); got[0] != want {
 		t.Errorf("got %+v, want %+v", got[0], want)
 	}
-	id = s.publish("a", "order", `{"n":1}`)
+	id = publishEvent(s, "a", "order", `{"n":1}`)
 	if got := b.events("order", 1); got[0].ID != id {
 		t.Errorf("got %+v, want id %s", got[0], id)
 	}
@@ -40,18 +41,20 @@ func TestEventSourceByName(t *testing.T) {
 
 // TestEventSourceOnMessage uses only onmessage, and parses each message as JSON.
 func TestEventSourceOnMessage(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t)
-	s.publishNumbers("global", 1, 2)
+	s.PublishNumbers("global", 1, 2)
 	b.listen("/events", "message")
 	b.wantNumbers("message", 1, 2)
-	s.publishNumbers("global", 3, 4)
+	s.PublishNumbers("global", 3, 4)
 	b.wantNumbers("message", 1, 4)
 	b.calm()
 }
 
 func TestEventSourceHearsHeartbeats(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t, "--update", "0", "--heartbeat", "1s")
-	id := s.publish("a", "", `{"n":1}`)
+	id := publishEvent(s, "a", "", `{"n":1}`)
 	b.listen("/connect?room=a&heartbeat=event", "heartbeat")
 	if got := b.events("heartbeat", 2); got[1].ID != id {
 		t.Errorf("heartbeat %+v, want it to keep the id %s", got[1], id)

@@ -14,6 +14,7 @@ import (
 
 // TestHTMX opens the page of examples/htmx with local copies of its npm packages.
 func TestHTMX(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../../examples/htmx/index.html")
 	if err != nil {
 		t.Fatal(err)
@@ -38,9 +39,9 @@ func TestHTMX(t *testing.T) {
 		_, _ = w.Write([]byte(here))
 	}))
 	t.Cleanup(site.Close)
-	s.publish("lobby", "", `{"message":"Hello World"}`)
+	s.Publish("lobby", `{"message":"Hello World"}`)
 	b.Open(site.URL)
-	s.publish("lobby", "", `{"message":"<b>bold</b>"}`)
+	s.Publish("lobby", `{"message":"<b>bold</b>"}`)
 	b.Until(`[...document.querySelectorAll("ul > li")].map((li) => li.textContent).join() === "Hello World,<b>bold</b>"`)
 	b.Calm()
 }

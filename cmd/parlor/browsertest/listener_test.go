@@ -52,7 +52,7 @@ func (b *browser) untilTurns(n int) []string {
 	return turns
 }
 
-// numbers returns the numbers in the events of publishNumbers, and checks that their ids rise.
+// numbers returns the numbers in the events of PublishNumbers, and checks that their ids rise.
 func (b *browser) numbers(events []event) string {
 	b.t.Helper()
 	var out []string

@@ -3,20 +3,23 @@ package browsertest
 import (
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestConsoleLooks shows long names, long words and many rows in the console. Run it with
 // -artifacts to get the screenshots.
 func TestConsoleLooks(t *testing.T) {
+	t.Parallel()
 	s, b := openConsole(t, "--update", "500ms")
 	b.Look("console fresh")
 	long := strings.Repeat("long-name.", 12)
-	s.publish("kitchen", "", `{"message":"Hello World"}`)
-	s.publish("kitchen", "order", `{"message":"Soup for table four, please; it is hot.","data":{"table":4,"items":["soup","bread"]}}`)
-	s.publish("kitchen", "", `{"price":12.50,"big":12345678901234567890}`)
-	s.publish("kitchen", strings.Repeat("event-name.", 5), `{"message":"`+strings.Repeat("word", 100)+`"}`)
-	s.publish("kitchen", "", `{"message":"`+strings.Repeat("Many words, over several lines. ", 12)+`","urgent":true}`)
-	s.publish(long, "", `{"message":"two\nlines"}`)
+	s.Publish("kitchen", `{"message":"Hello World"}`)
+	publishEvent(s, "kitchen", "order", `{"message":"Soup for table four, please; it is hot.","data":{"table":4,"items":["soup","bread"]}}`)
+	s.Publish("kitchen", `{"price":12.50,"big":12345678901234567890}`)
+	publishEvent(s, "kitchen", strings.Repeat("event-name.", 5), `{"message":"`+strings.Repeat("word", 100)+`"}`)
+	s.Publish("kitchen", `{"message":"`+strings.Repeat("Many words, over several lines. ", 12)+`","urgent":true}`)
+	s.Publish(long, `{"message":"two\nlines"}`)
 	b.enterRoom(long)
 	b.UntilText("#events", "two\nlines")
 	b.Look("console long name")
@@ -33,9 +36,9 @@ func TestConsoleLooks(t *testing.T) {
 	b.Click("#publish")
 	b.UntilText("#publish-result", "Publish it again")
 	b.Look("console waiting")
-	s.apart(func() {
+	s.RunHidden(func(s *nodetest.Node) {
 		for range 14 {
-			s.publish("kitchen", "", `{"message":"missed"}`)
+			s.Publish("kitchen", `{"message":"missed"}`)
 		}
 	})
 	s.Run()
@@ -46,6 +49,7 @@ func TestConsoleLooks(t *testing.T) {
 }
 
 func TestChatLooks(t *testing.T) {
+	t.Parallel()
 	b := newBrowser(t)
 	s := startServer(t)
 	b.Open(startChat(t, s.URL("")))
@@ -59,7 +63,7 @@ func TestChatLooks(t *testing.T) {
 		`{"message":"` + strings.Repeat("It compiles, most of the time. ", 8) + `","from":"Grace"}`,
 		`{"message":"` + strings.Repeat("wow", 60) + `","from":"` + strings.Repeat("Longname", 5) + `"}`,
 	} {
-		s.publish("lobby", "", object)
+		s.Publish("lobby", object)
 	}
 	b.UntilText("#messages", "wow")
 	b.UntilText("#here", "1 here")

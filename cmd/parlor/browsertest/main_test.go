@@ -1,11 +1,13 @@
 package browsertest
 
 import (
+	"net/url"
 	"os"
 	"sync"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // binaries is the directory of the programs, which are only built if there is a browser.
@@ -28,4 +30,18 @@ func parlor(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// startServer starts a single node.
+func startServer(t *testing.T, flags ...string) *nodetest.Node {
+	t.Helper()
+	return nodetest.Start(t, parlor(t), append([]string{"serve"}, flags...)...)
+}
+
+// publishEvent publishes an object with an event name, which may be empty, and returns its id.
+func publishEvent(n *nodetest.Node, room, event, object string) string {
+	n.T.Helper()
+	var r nodetest.Receipt
+	n.Post("/broadcast?"+url.Values{"room": {room}, "event": {event}}.Encode(), object, &r)
+	return r.ID
 }

@@ -9,7 +9,7 @@ func TestEventSourceTurnedAwayForNow(t *testing.T) {
 	b := newBrowser(t)
 	b.Open(elsewhere(t)) // a page of the server would use some of its connections
 	s := startServer(t, "--max-connections", "2")
-	s.publishNumbers("a", 1, 1)
+	s.PublishNumbers("a", 1, 1)
 	other := s.Open("/connect?room=b")
 	b.listen(s.URL("/connect?room=a"), "broadcast")
 	b.Until(`window.turns.includes("lost")`) // it would be "closed" if the browser had given up
@@ -21,6 +21,7 @@ func TestEventSourceTurnedAwayForNow(t *testing.T) {
 
 // TestEventSourceTurnedAwayForGood opens streams with invalid requests.
 func TestEventSourceTurnedAwayForGood(t *testing.T) {
+	t.Parallel()
 	_, b := openConsole(t)
 	b.listen("/connect?room=not%0Aa+name", "broadcast")
 	if turns := b.untilTurns(1); turns[0] != "closed" {

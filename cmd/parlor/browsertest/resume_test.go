@@ -4,28 +4,30 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestEventSourceSurvives stops and kills the server, and starts it again. The browser reconnects
 // by itself, and gets exactly the missing messages.
 func TestEventSourceSurvives(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*server){
-		"kill": func(s *server) { s.Kill() },
-		"stop": func(s *server) { s.End() },
+	for name, end := range map[string]func(*nodetest.Node){
+		"kill": (*nodetest.Node).Kill,
+		"stop": (*nodetest.Node).End,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, b := openConsole(t)
 			b.listen("/connect?room=a", "broadcast", "gap", "reset")
 			b.untilTurns(1)
-			s.publishNumbers("a", 1, 3)
+			s.PublishNumbers("a", 1, 3)
 			b.wantNumbers("broadcast", 1, 3)
 			end(s)
-			s.apart(func() { s.publishNumbers("a", 4, 9) })
+			s.RunHidden(func(s *nodetest.Node) { s.PublishNumbers("a", 4, 9) })
 			s.Run()
 			b.wantNumbers("broadcast", 1, 9)
-			s.publishNumbers("a", 10, 11)
+			s.PublishNumbers("a", 10, 11)
 			b.wantNumbers("broadcast", 1, 11)
 			b.hasNone("gap", "reset")
 			b.calm("net::ERR_")
@@ -41,7 +43,7 @@ func TestEventSourceSurvivesBeforeAnything(t *testing.T) {
 	b.listen("/connect?room=a", "broadcast", "gap", "reset")
 	b.untilTurns(1)
 	s.Kill()
-	s.apart(func() { s.publishNumbers("a", 1, 3) })
+	s.RunHidden(func(s *nodetest.Node) { s.PublishNumbers("a", 1, 3) })
 	s.Run()
 	b.wantNumbers("broadcast", 1, 3)
 	b.calm("net::ERR_")
@@ -52,18 +54,18 @@ func TestEventSourceSurvivesWithSeveralRooms(t *testing.T) {
 	s, b := openConsole(t)
 	b.listen("/connect?room=a&room=b", "broadcast", "gap", "reset")
 	b.untilTurns(1)
-	publish := func(n int) {
+	publish := func(s *nodetest.Node, n int) {
 		for _, room := range []string{"a", "b"} {
-			s.publishNumbers(room, n, n)
+			s.PublishNumbers(room, n, n)
 		}
 	}
-	publish(1)
+	publish(s, 1)
 	b.events("broadcast", 2)
 	s.Kill()
-	s.apart(func() { publish(2) })
+	s.RunHidden(func(s *nodetest.Node) { publish(s, 2) })
 	s.Run()
 	b.events("broadcast", 4)
-	publish(3)
+	publish(s, 3)
 	counts := make(map[string]int)
 	for _, e := range b.events("broadcast", 6) {
 		var tagged struct {
@@ -89,10 +91,10 @@ func TestEventSourceIsToldOfGap(t *testing.T) {
 	s, b := openConsole(t)
 	b.listen("/connect?room=a", "broadcast", "gap", "reset")
 	b.untilTurns(1)
-	s.publishNumbers("a", 1, 2)
+	s.PublishNumbers("a", 1, 2)
 	b.wantNumbers("broadcast", 1, 2)
 	s.Kill()
-	s.apart(func() { s.publishNumbers("a", 3, 15) })
+	s.RunHidden(func(s *nodetest.Node) { s.PublishNumbers("a", 3, 15) })
 	s.Run()
 	var gap struct {
 		Room, From, To, Reason string
@@ -115,7 +117,7 @@ func TestEventSourceIsToldOfGap(t *testing.T) {
 func TestEventSourceIsReset(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
-	s.publishNumbers("a", 1, 12)
+	s.PublishNumbers("a", 1, 12)
 	for id, reason := range map[string]string{"1-99": "unknown_id", "anything": "malformed"} {
 		b.listen("/connect?room=a&lastEventId="+id, "broadcast", "gap", "reset")
 		var reset struct{ Room, ID, Reason string }

@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/parlor-sse/parlor/actors/durable"
-	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -22,11 +21,12 @@ import (
 // started again after that. In the end each stream has every message once, at every node and for
 // every reader.
 func TestStreamsOutliveCrashes(t *testing.T) {
-	all := nodetest.StartCluster(t, parlor, 3, "serve").Nodes
+	c := nodetest.StartCluster(t, parlor, 3, "serve")
+	all := c.Nodes
 	group, ctx := errgroup.WithContext(t.Context())
 	var streams []*stream
 	for i := range 3 * len(all) {
-		s := &stream{path: ownedBy(t, all, i%len(all), fmt.Sprintf("crash-%d", i)), finish: make(chan struct{}), closed: make(chan struct{})}
+		s := &stream{path: ownedBy(c, i%len(all), fmt.Sprintf("crash-%d", i)), finish: make(chan struct{}), closed: make(chan struct{})}
 		if err := newClient(all...).create(ctx, s.path); err != nil {
 			t.Fatal(err)
 		}
@@ -63,19 +63,10 @@ func TestStreamsOutliveCrashes(t *testing.T) {
 
 // ownedBy returns the path of a stream which that node owns as long as it runs. The path begins with
 // the name.
-func ownedBy(t *testing.T, all []*nodetest.Node, owner int, name string) string {
-	t.Helper()
-	var members []cluster.Member
-	for _, n := range all {
-		members = append(members, cluster.Member{Name: n.Name, Roles: []cluster.Role{cluster.RoleRoom}})
-	}
-	ring, err := cluster.NewRing(1, members)
-	if err != nil {
-		t.Fatal(err)
-	}
+func ownedBy(c *nodetest.Cluster, owner int, name string) string {
 	for i := 0; ; i++ {
 		path := fmt.Sprintf("%s-%d", name, i)
-		if ring.Owner(durable.KindName, path).Name == all[owner].Name {
+		if c.UsualOwner(durable.KindName, path) == c.Nodes[owner] {
 			return path
 		}
 	}

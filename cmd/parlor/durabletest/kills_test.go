@@ -26,15 +26,15 @@ func TestOwnersAreKilled(t *testing.T) {
 	all := nodetest.StartCluster(t, parlor, 3, "serve")
 	front := all.Nodes[0]
 	clients := []*protocolClient{
-		startClient(t, front, ownedBy(t, all.Nodes, 1, "typescript"), "node", filepath.Join(scripts(), "client.mjs")),
-		startClient(t, front, ownedBy(t, all.Nodes, 2, "go"), goClient),
+		startClient(t, front, ownedBy(all, 1, "typescript"), "node", filepath.Join(scripts(), "client.mjs")),
+		startClient(t, front, ownedBy(all, 2, "go"), goClient),
 	}
 	conformance := proctest.Start(t, suite(t, front, "--retry=3", "--reporter=verbose"))
 	for i := range kills {
 		victim := all.Nodes[1+i%2]
 		victim.Kill()
 		victim.Run()
-		all.Settle()
+		all.WaitStable()
 	}
 	if code, err := conformance.Process.Wait(t.Context()); code != 0 || err != nil {
 		t.Errorf("the conformance suite failed: %v\n%s", err, conformance.Said())

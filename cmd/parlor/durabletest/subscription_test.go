@@ -79,7 +79,7 @@ func TestSubscriptionsOutliveCrashes(t *testing.T) {
 			}
 		}
 		victim.Run()
-		cluster.Settle()
+		cluster.WaitStable()
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // notebook is a webhook's endpoint that stores all requests.
@@ -27,7 +27,7 @@ type notebook struct{ proctest.Output }
 func (n *notebook) ServeHTTP(_ http.ResponseWriter, r *http.Request) { _ = r.Write(n) }
 
 // talkative starts a server that sends as much as possible to Kafka, to a webhook and to its log.
-func (is *issuer) talkative() (s *server, cluster *kfake.Cluster, hooks *notebook) {
+func (is *issuer) talkative() (s *nodetest.Node, cluster *kfake.Cluster, hooks *notebook) {
 	t := is.t
 	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "out"))
@@ -69,41 +69,42 @@ func TestCanary(t *testing.T) {
 	s, kafka, hooks := is.talkative()
 	tokens := is.marked()
 	good := tokens["good"]
-	ending := s.open("/connect?room=a&token=" + tokens["brief"])
+	ending := s.Open("/connect?room=a&token=" + tokens["brief"])
 	var answers bytes.Buffer
 	for _, token := range tokens {
 		for _, raw := range canaries(token) {
-			answers.Write(pour(t, s.dial(), raw))
+			answers.Write(pour(t, s.Dial, raw))
 		}
 	}
 	for _, raw := range canaries(good) {
-		answers.Write(pour(t, tcp(s.admin), raw))
+		answers.Write(pour(t, tcp(s.Admin), raw))
 	}
-	live := s.open("/connect?room=a&presence=on&token=" + good)
-	s.open("/connect?room=a&ticket=" + s.ticket("a", good)).close()
-	unused := s.ticket("a", good)
-	last := s.publish("a", `{"heard":"marker, the last"}`)
-	for e := live.message(); e.ID != last.ID; e = live.message() {
+	live := s.Open("/connect?room=a&presence=on&token=" + good)
+	s.Open("/connect?room=a&ticket=" + newTicket(s, "a", good)).Close()
+	unused := newTicket(s, "a", good)
+	last := s.Publish("a", `{"heard":"marker, the last"}`)
+	for e := live.Message(); e.ID != last.ID; e = live.Message() {
 		fmt.Fprintf(&answers, "%s %s\n", e.Name, e.Data)
 	}
-	ending.rest()
+	ending.Rest()
 	wait.Until(t, "the webhook is told", func() bool { return strings.Contains(hooks.String(), `"room":"a"`) })
 
 	// Each place has a sign, a text that must be found there. Otherwise the search would prove
 	// nothing.
 	places := []place{
-		{"answers", "marker", answers.String()}, {"streams", "marker", ending.raw() + live.raw()},
+		{"answers", "marker", answers.String()}, {"streams", "marker", ending.Raw() + live.Raw()},
 		{"admin", "goroutine ", adminPages(t, s)}, {"records", "marker", records(t, kafka, last.ID)},
 		{"webhooks", `"room":"a"`, hooks.String()},
 	}
 	s.Kill()
-	places = append(places, place{"disk", "marker", everyByte(t, s.data)})
-	again := s.again()
-	again.open("/connect?room=a&ticket=" + unused).message()
-	places = append(places, place{"admin, later", "goroutine ", adminPages(t, again)})
-	again.terminate()
-	places = append(places, place{"disk", "marker", everyByte(t, s.data)},
-		place{"log", "serving", s.Said() + again.Said()})
+	places = append(places, place{"disk", "marker", everyByte(t, s.Data)})
+	killed := s.Process
+	s.Run()
+	s.Open("/connect?room=a&ticket=" + unused).Message()
+	places = append(places, place{"admin, later", "goroutine ", adminPages(t, s)})
+	s.End()
+	places = append(places, place{"disk", "marker", everyByte(t, s.Data)},
+		place{"log", "serving", killed.Said() + s.Said()})
 	for _, p := range places {
 		if !strings.Contains(p.text, p.sign) {
 			t.Errorf("%s: got no %q, want it, so that the search means something", p.name, p.sign)
@@ -133,18 +134,11 @@ func (p place) checkUnseen(t *testing.T, name, token string) {
 }
 
 // adminPages returns the pages of the admin address.
-func adminPages(t *testing.T, s *server) string {
+func adminPages(t *testing.T, s *nodetest.Node) string {
 	t.Helper()
 	var all strings.Builder
 	for _, path := range []string{"/metrics", "/health", "/ready", "/debug/pprof/cmdline", "/debug/pprof/goroutine?debug=2", "/debug/pprof/heap?debug=1"} {
-		resp, err := s.client.Get("http://" + s.admin + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = io.Copy(&all, resp.Body)
-		if _ = resp.Body.Close(); err != nil || resp.StatusCode != http.StatusOK {
-			t.Errorf("get %s: got %d, %v, want 200", path, resp.StatusCode, err)
-		}
+		all.WriteString(s.AdminPage(path))
 	}
 	return all.String()
 }

@@ -19,7 +19,7 @@ func TestClientOutlivesCrashes(t *testing.T) {
 	s := start(t, "--history", "1000")
 	ctx := wait.Context(t)
 	newClient := func() *client.Client {
-		c := &client.Client{URL: s.url(""), HTTP: client.NewHTTP(), Retry: func(error, time.Duration) error { return nil }}
+		c := &client.Client{URL: s.URL(""), HTTP: client.NewHTTP(), Retry: func(error, time.Duration) error { return nil }}
 		t.Cleanup(c.HTTP.CloseIdleConnections)
 		return c
 	}
@@ -43,7 +43,7 @@ func TestClientOutlivesCrashes(t *testing.T) {
 	for n := range published {
 		if n == messages/3 || n == 2*messages/3 {
 			s.Kill()
-			s = s.againHere()
+			s.Run()
 		}
 	}
 	select {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterAddresses checks that nodes form a cluster at IPv6 addresses and at host names.
@@ -12,26 +13,26 @@ func TestClusterAddresses(t *testing.T) {
 	for _, host := range []string{"::1", "localhost"} {
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()
-			f := newFleet(t, 3)
-			for _, n := range f.nodes {
-				n.move(elsewhere(t, host))
+			c := newCluster(t, 3)
+			for _, n := range c.Nodes {
+				n.Cluster = elsewhere(t, host)
 			}
-			f.joinAll()
-			f.start(f.nodes...)
-			f.settled()
-			f.publishesEverywhere()
+			joinAll(c)
+			c.Run(c.Nodes...)
+			c.WaitStable()
+			publishEverywhere(c)
 		})
 	}
 }
 
-// publishesEverywhere publishes at each node to one room of each owner, and checks the order.
-func (f *fleet) publishesEverywhere() {
-	f.t.Helper()
-	for _, owner := range f.nodes {
-		room := f.roomOf(owner)
-		for i, n := range f.nodes {
-			if r := n.publish(room, `{}`); position(f.t, r.ID).Seq != uint64(i+1) {
-				f.t.Errorf("%s, which %s owns, has %s as message %d", room, owner.name, r.ID, i+1)
+// publishEverywhere publishes at each node to one room of each owner, and checks the order.
+func publishEverywhere(c *nodetest.Cluster) {
+	c.T.Helper()
+	for _, owner := range c.Nodes {
+		room := c.RoomOf(owner)
+		for i, n := range c.Nodes {
+			if r := n.Publish(room, `{}`); position(c.T, r.ID).Seq != uint64(i+1) {
+				c.T.Errorf("%s, which %s owns, has %s as message %d", room, owner.Name, r.ID, i+1)
 			}
 		}
 	}

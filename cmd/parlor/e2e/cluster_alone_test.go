@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
@@ -14,30 +15,34 @@ import (
 // copy the messages that this one has accepted meanwhile.
 func TestClusterMemberAlone(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 2)
-	n1, n2 := f.nodes[0], f.nodes[1]
-	sent := n1.publishN("a", 1, 5)
-	f.retire(n1)
-	sent = append(sent, n2.publishN("a", 6, 10)...)
+	c := startCluster(t, 2)
+	n1, n2 := c.Nodes[0], c.Nodes[1]
+	sent := n1.PublishNumbers("a", 1, 5)
+	n1.End()
+	sent = append(sent, n2.PublishNumbers("a", 6, 10)...)
 
-	p := parlor(t, "serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", n1.data)
+	p := parlor(t, "serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", n1.Data)
 	if code, said := p.Wait().ExitCode(), p.Stderr.String(); code != cli.ExitUsage || !strings.Contains(said, "set --cluster") {
 		t.Fatalf("n1 ended with %d and said %s", code, said)
 	}
 
-	f.settled()
-	f.retire(n2)
-	alone := launch(t, server{data: n2.data, flags: fleetFlags})
-	sent = append(sent, alone.publishN("a", 11, 15)...)
-	alone.terminate()
+	c.WaitStable()
+	n2.End()
+	alone := nodetest.New(t, binary, clusterFlags...)
+	alone.Name, alone.Data = "", n2.Data
+	alone.Run()
+	sent = append(sent, alone.PublishNumbers("a", 11, 15)...)
+	alone.End()
 
-	f.start(n2, n1)
-	f.settled()
-	sent = append(sent, n1.publishN("a", 16, 20)...)
-	for _, n := range f.nodes {
-		got := n.history("a")
-		if !slices.EqualFunc(got, sent, func(k kept, r receipt) bool { return k.ID == r.ID && string(k.Data) == string(r.Data) }) {
-			t.Errorf("%s has %v, want %v", n.name, got, sent)
+	c.Run(n2, n1)
+	c.WaitStable()
+	sent = append(sent, n1.PublishNumbers("a", 16, 20)...)
+	for _, n := range c.Nodes {
+		got := n.History("a")
+		if !slices.EqualFunc(got, sent, func(k nodetest.Message, r nodetest.Receipt) bool {
+			return k.ID == r.ID && string(k.Data) == string(r.Data)
+		}) {
+			t.Errorf("%s has %v, want %v", n.Name, got, sent)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // churnRounds is the number of failures in the test.
@@ -20,95 +21,86 @@ const churnRounds = 8
 // stay away longer.
 func TestClusterChurn(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
+	c := startCluster(t, 3)
 	var readers []*follower
-	for _, n := range f.nodes {
-		readers = append(readers, f.follow(n, "", "a"), f.follow(n, "", "a", "b"))
+	for _, n := range c.Nodes {
+		readers = append(readers, follow(c, n, "", "a"), follow(c, n, "", "a", "b"))
 	}
-	l := f.publishTo("a", "load")
+	l := startLoad(c, "a", "load")
 	for range churnRounds {
 		l.flows(t, 10)
-		n := f.nodes[rand.IntN(len(f.nodes))]
+		n := c.Nodes[rand.IntN(len(c.Nodes))]
 		what := rand.IntN(4)
 		if what > 0 {
-			f.settled()
+			c.WaitStable()
 		}
 		switch what {
 		case 0:
-			t.Logf("%s is killed and back at once", n.name)
-			f.crash(n)
-			f.start(n)
+			t.Logf("%s is killed and back at once", n.Name)
+			n.Kill()
+			n.Run()
 		case 1:
-			t.Logf("%s is killed", n.name)
-			f.crash(n)
+			t.Logf("%s is killed", n.Name)
+			n.Kill()
 			l.flows(t, 1)
-			f.start(n)
+			n.Run()
 		case 2:
-			t.Logf("%s stands still", n.name)
-			f.freeze(n)
+			t.Logf("%s stands still", n.Name)
+			n.Freeze()
 			l.flows(t, 1)
-			f.thaw(n)
+			n.Thaw()
 		case 3:
-			t.Logf("%s stops, and is killed while it does", n.name)
-			n.here(false)
-			n.sudden = true
-			n.Signal(syscall.SIGTERM)
+			t.Logf("%s stops, and is killed while it does", n.Name)
+			n.Interrupt(syscall.SIGTERM)
 			l.flows(t, 1)
 			_ = n.Cmd.Process.Kill() // it may have ended already
 			n.Wait()
-			n.sudden = n.Cmd.ProcessState.ExitCode() != 0
-			f.start(n)
+			n.Run()
 		}
 	}
 	l.flows(t, 10)
-	f.settled()
-	sent := l.end()
-	t.Log(tally(sent))
-	last := f.any().publish("a", `{"key":"last"}`).ID
-	for _, r := range readers {
-		r.reaches(map[string]string{"a": last})
-	}
-	f.audit("a", sent, readers)
+	c.WaitStable()
+	l.finish(c, readers...)
 }
 
 // TestClusterRetries publishes messages again with the same keys after the owner that accepted them
 // has died. Each message must keep its id.
 func TestClusterRetries(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	first := make(map[string]receipt)
-	post := func(n *node, key string) (r receipt) {
+	c := startCluster(t, 3)
+	first := make(map[string]nodetest.Receipt)
+	post := func(n *nodetest.Node, key string) (r nodetest.Receipt) {
 		t.Helper()
-		wait.Eventually(f.t, fmt.Sprintf("%s is answered at %s", key, n.name), func() (err error) {
-			r, err = n.post("room=a", key, fmt.Sprintf(`{"key":%q}`, key))
+		wait.Eventually(c.T, fmt.Sprintf("%s is answered at %s", key, n.Name), func() (err error) {
+			r, err = n.TryPublish("room=a", key, fmt.Sprintf(`{"key":%q}`, key))
 			return err
 		})
 		return r
 	}
 	for i := range 30 {
 		key := fmt.Sprintf("key-%d", i)
-		first[key] = post(f.nodes[i%3], key)
+		first[key] = post(c.Nodes[i%3], key)
 	}
 	for round := range 2 {
-		owner := f.ownerOf("a")
-		f.crash(owner)
+		owner := c.Owner("room", "a")
+		owner.Kill()
 		for key, was := range first {
-			for _, n := range f.up() {
+			for _, n := range c.Serving() {
 				if is := post(n, key); !is.Duplicate || is.ID != was.ID || string(is.Data) != string(was.Data) {
-					t.Errorf("round %d: %s at %s: got %+v, was %+v", round, key, n.name, is, was)
+					t.Errorf("round %d: %s at %s: got %+v, was %+v", round, key, n.Name, is, was)
 				}
 			}
 		}
-		var no *refusal
-		if _, err := f.any().post("room=a", "key-0", `{"key":"another"}`); !errors.As(err, &no) || no.status != 409 {
+		var no *nodetest.Refusal
+		if _, err := c.Any().TryPublish("room=a", "key-0", `{"key":"another"}`); !errors.As(err, &no) || no.Status != 409 {
 			t.Errorf("another body under a key: got %v, want a refusal with 409", err)
 		}
 		key := fmt.Sprintf("round-%d", round)
-		first[key] = post(f.any(), key)
-		f.start(owner)
-		f.settled()
+		first[key] = post(c.Any(), key)
+		owner.Run()
+		c.WaitStable()
 	}
-	if kept := f.any().history("a"); len(kept) != len(first) {
+	if kept := c.Any().History("a"); len(kept) != len(first) {
 		t.Errorf("the history has %d messages, want one for each of %d keys", len(kept), len(first))
 	}
 }
@@ -118,37 +110,39 @@ func TestClusterRetries(t *testing.T) {
 func TestClusterManyRooms(t *testing.T) {
 	t.Parallel()
 	const rooms = 100
-	f := startFleet(t, 4, "--idle", "100ms")
-	history := make(map[string][]receipt)
+	c := startCluster(t, 4, "--idle", "100ms")
+	history := make(map[string][]nodetest.Receipt)
 	for i := range rooms {
 		room := fmt.Sprintf("room%d", i)
-		history[room] = f.nodes[i%len(f.nodes)].publishN(room, 1, 1+i%4)
+		history[room] = c.Nodes[i%len(c.Nodes)].PublishNumbers(room, 1, 1+i%4)
 	}
 	check := func() {
 		t.Helper()
 		for room, sent := range history {
-			is := f.up()[rand.IntN(len(f.up()))].history(room)
-			if !slices.EqualFunc(is, sent, func(k kept, r receipt) bool { return k.ID == r.ID && string(k.Data) == string(r.Data) }) {
+			is := c.Serving()[rand.IntN(len(c.Serving()))].History(room)
+			if !slices.EqualFunc(is, sent, func(k nodetest.Message, r nodetest.Receipt) bool {
+				return k.ID == r.ID && string(k.Data) == string(r.Data)
+			}) {
 				t.Errorf("%s has %v, want %v", room, is, sent)
 			}
 		}
 	}
-	lost := f.nodes[rand.IntN(len(f.nodes))]
-	f.crash(lost)
-	lost.data = t.TempDir()
-	f.start(lost)
-	f.settled()
+	lost := c.Nodes[rand.IntN(len(c.Nodes))]
+	lost.Kill()
+	lost.LoseData()
+	lost.Run()
+	c.WaitStable()
 	check()
-	for _, victim := range f.others(lost)[:2] {
-		f.crash(victim)
-		f.settled()
+	for _, victim := range c.Others(lost)[:2] {
+		victim.Kill()
+		c.WaitStable()
 		check()
-		f.start(victim)
-		f.settled()
+		victim.Run()
+		c.WaitStable()
 		check()
 	}
 	for room := range history {
-		history[room] = append(history[room], f.any().publish(room, `{"n":"more"}`))
+		history[room] = append(history[room], c.Any().Publish(room, `{"n":"more"}`))
 	}
 	check()
 }

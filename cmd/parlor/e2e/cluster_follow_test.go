@@ -16,6 +16,7 @@ import (
 	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -42,7 +43,7 @@ func (c *chains) path() string { return "/connect?room=" + strings.Join(c.rooms,
 func (c *chains) take(e sse.Event) error {
 	room := c.rooms[0]
 	switch {
-	case string(e.Data) == greeting || e.Name == "update" || e.Name == "heartbeat":
+	case string(e.Data) == nodetest.Greeting || e.Name == "update" || e.Name == "heartbeat":
 		return nil
 	case e.Name == "reset" || e.Name == "unavailable":
 		return fmt.Errorf("%s %s", e.Name, e.Data)
@@ -99,15 +100,15 @@ func (c *chains) reached(last map[string]string) bool {
 	return true
 }
 
-// follower reads a stream of a fleet. While its node serves, the stream must continue without an
+// follower reads a stream of a cluster. While its node serves, the stream must continue without an
 // end, a gap or a repeated message. When the node goes away, the follower reconnects to another
 // node with its last id.
 type follower struct {
 	*chains
-	f      *fleet
-	target string
-	at     int  // index of the node
-	roams  bool // it reconnects after some events
+	cluster *nodetest.Cluster
+	target  string
+	at      int  // index of the node
+	roams   bool // it reconnects after some events
 
 	id      string                 // the id for the next connection
 	marked  map[string]nodes.Order // the state of each room at that id
@@ -117,15 +118,15 @@ type follower struct {
 
 	mu   sync.Mutex
 	goal map[string]string // guarded by mu; the ids of the last messages, by room
-	now  *stream           // guarded by mu; the current stream
+	now  *nodetest.Stream  // guarded by mu; the current stream
 	quit bool              // guarded by mu; true after the end of the test
 }
 
 // follow starts a follower at a node. The histories of the rooms must still hold all messages. With
 // the format "roam" the follower reconnects again and again.
-func (f *fleet) follow(n *node, format string, rooms ...string) *follower {
-	f.t.Helper()
-	r := &follower{chains: newChains(rooms...), f: f, at: slices.Index(f.nodes, n), done: make(chan struct{}), marked: make(map[string]nodes.Order)}
+func follow(c *nodetest.Cluster, n *nodetest.Node, format string, rooms ...string) *follower {
+	c.T.Helper()
+	r := &follower{chains: newChains(rooms...), cluster: c, at: slices.Index(c.Nodes, n), done: make(chan struct{}), marked: make(map[string]nodes.Order)}
 	r.target, r.roams = r.path(), format == "roam"
 	if format == "plain" {
 		r.target += "&format=plain"
@@ -135,8 +136,8 @@ func (f *fleet) follow(n *node, format string, rooms ...string) *follower {
 		defer close(r.done)
 		r.err = r.run()
 	}()
-	f.t.Cleanup(r.close)
-	wait.Until(f.t, "a stream is open at "+n.name, func() bool {
+	c.T.Cleanup(r.close)
+	wait.Until(c.T, "a stream is open at "+n.Name, func() bool {
 		select {
 		case <-r.done:
 			return true // reaches reports the error
@@ -160,7 +161,7 @@ func (r *follower) mark(id string) {
 // run reads streams until the goal is reached.
 func (r *follower) run() error {
 	for {
-		st, node, run, err := r.connect()
+		st, node, outages, err := r.connect()
 		if err != nil {
 			return err
 		}
@@ -171,8 +172,8 @@ func (r *follower) run() error {
 		if quit {
 			return nil
 		}
-		err = r.read(st, node, run)
-		st.close()
+		err = r.read(st, node, outages)
+		st.Close()
 		if !errors.Is(err, errLeft) {
 			return err
 		}
@@ -185,7 +186,7 @@ func (r *follower) close() {
 	r.mu.Lock()
 	r.quit = true
 	if r.now != nil {
-		r.now.close()
+		r.now.Close()
 	}
 	r.mu.Unlock()
 	<-r.done
@@ -195,33 +196,33 @@ func (r *follower) close() {
 var errLeft = errors.New("the node went away, or the reader")
 
 // connect opens a stream at the next node that serves.
-func (r *follower) connect() (*stream, *node, int, error) {
+func (r *follower) connect() (*nodetest.Stream, *nodetest.Node, int64, error) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for deadline := time.Now().Add(wait.Timeout); time.Now().Before(deadline); <-tick.C {
-		node := r.f.nodes[r.at%len(r.f.nodes)]
-		run, ok := node.visit()
+		node := r.cluster.Nodes[r.at%len(r.cluster.Nodes)]
+		outages, ok := node.Serving()
 		if !ok {
 			r.at++
 			continue
 		}
 		var headers []string
 		if r.id != "" {
-			headers = []string{resumeAt(r.id)}
+			headers = []string{nodetest.LastEventID(r.id)}
 		}
-		st, err := tryOpen(r.f.t, tcp(node.public), r.target, headers...)
-		if now, ok := node.visit(); err != nil && (!ok || now != run) {
+		st, err := node.TryOpen(r.target, headers...)
+		if now, ok := node.Serving(); err != nil && (!ok || now != outages) {
 			r.at++
 			continue
 		}
-		if err != nil || st.head[0] != "HTTP/1.1 200 OK" {
-			return nil, nil, 0, fmt.Errorf("open at %s: %v", node.name, err)
+		if err != nil || st.Head[0] != "HTTP/1.1 200 OK" {
+			return nil, nil, 0, fmt.Errorf("open at %s: %v", node.Name, err)
 		}
 		r.streams++
 		for room, of := range r.marked {
 			*r.of[room] = of
 		}
-		return st, node, run, nil
+		return st, node, outages, nil
 	}
 	return nil, nil, 0, fmt.Errorf("no stream for %v", wait.Timeout)
 }
@@ -231,11 +232,11 @@ func (r *follower) connect() (*stream, *node, int, error) {
 const lookUp = 200 * time.Millisecond
 
 // read reads one stream until the goal is reached.
-func (r *follower) read(st *stream, node *node, run int) error {
+func (r *follower) read(st *nodetest.Stream, node *nodetest.Node, outages int64) error {
 	quiet, came, stays := time.Now(), r.id, 1+rand.IntN(12)
 	begun := false
 	for count := 0; ; count++ {
-		e, err := st.readBefore(time.Now().Add(lookUp))
+		e, err := st.Next(time.Now().Add(lookUp))
 		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(quiet) < wait.Timeout {
 			if r.ended() {
 				return nil
@@ -244,20 +245,20 @@ func (r *follower) read(st *stream, node *node, run int) error {
 		}
 		quiet = time.Now()
 		if err != nil {
-			if now, ok := node.visit(); !ok || now != run {
+			if now, ok := node.Serving(); !ok || now != outages {
 				return errLeft
 			}
 			if !begun && errors.Is(err, io.ErrUnexpectedEOF) { // "try again", as during a long election
 				return errLeft
 			}
-			return fmt.Errorf("stream %d, at %s, after %d events: %w", r.streams, node.name, count, err)
+			return fmt.Errorf("stream %d, at %s, after %d events: %w", r.streams, node.Name, count, err)
 		}
 		begun = true
 		if err = r.take(e); err == nil && e.Name == "gap" {
 			err = fmt.Errorf("gap %s", e.Data)
 		}
 		if err != nil {
-			return fmt.Errorf("stream %d, at %s, event %d, came back with %q: %w", r.streams, node.name, count, came, err)
+			return fmt.Errorf("stream %d, at %s, event %d, came back with %q: %w", r.streams, node.Name, count, came, err)
 		}
 		if e.ID != "" {
 			r.mark(e.ID)
@@ -282,30 +283,30 @@ func (r *follower) ended() bool {
 // reaches waits until the follower has received these messages, which are the last ones of their
 // rooms.
 func (r *follower) reaches(last map[string]string) {
-	r.f.t.Helper()
+	r.cluster.T.Helper()
 	r.mu.Lock()
 	r.goal = last
 	r.mu.Unlock()
 	select {
 	case <-r.done:
 	case <-time.After(wait.Timeout + 5*time.Second):
-		r.f.t.Fatalf("the reader of %s is not at %v", r.target, last)
+		r.cluster.T.Fatalf("the reader of %s is not at %v", r.target, last)
 	}
 	if r.err != nil {
-		r.f.t.Fatalf("the reader of %s: %v", r.target, r.err) // what it lacks would look like lost messages
+		r.cluster.T.Fatalf("the reader of %s: %v", r.target, r.err) // what it lacks would look like lost messages
 	}
 }
 
 // everything returns all messages of a room, in order.
-func (r *follower) everything(room string) []kept {
-	var all []kept
+func (r *follower) everything(room string) []nodetest.Message {
+	var all []nodetest.Message
 	for id, data := range r.data {
 		if at, ok := strings.CutPrefix(id, room); ok {
-			all = append(all, kept{ID: at, Data: []byte(data)})
+			all = append(all, nodetest.Message{ID: at, Data: []byte(data)})
 		}
 	}
-	slices.SortFunc(all, func(a, b kept) int {
-		return int(position(r.f.t, a.ID).Seq) - int(position(r.f.t, b.ID).Seq)
+	slices.SortFunc(all, func(a, b nodetest.Message) int {
+		return int(position(r.cluster.T, a.ID).Seq) - int(position(r.cluster.T, b.ID).Seq)
 	})
 	return all
 }

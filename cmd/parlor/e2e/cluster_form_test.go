@@ -10,35 +10,34 @@ import (
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterForms checks that nodes form one cluster if they start in any order, that parlor
 // members shows it, and that rooms are distributed among all nodes.
 func TestClusterForms(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, 3)
-	f.start(f.nodes[2], f.nodes[0], f.nodes[1])
-	ring := f.settled()
-	for _, n := range f.nodes {
-		p := parlor(t, "members", "--server", n.url(""))
-		if state := p.Wait(); state.ExitCode() != 0 {
-			t.Fatalf("parlor members ended with %v, want 0", state)
-		}
+	c := newCluster(t, 3)
+	c.Run(c.Nodes[2], c.Nodes[0], c.Nodes[1])
+	ring := c.WaitStable()
+	for _, n := range c.Nodes {
+		p := parlor(t, "members", "--server", n.URL(""))
+		p.WantSuccess()
 		lines := p.Stdout.Lines()
 		if len(lines) != 5 || !strings.HasPrefix(lines[0], fmt.Sprintf("ring %d of cluster %s, leader %s, members 3", ring.Version, ring.Cluster, ring.Leader)) {
-			t.Fatalf("parlor members at %s says %q, want a ring of 3 with a line for each", n.name, lines)
+			t.Fatalf("parlor members at %s says %q, want a ring of 3 with a line for each", n.Name, lines)
 		}
-		for i, m := range f.nodes {
+		for i, m := range c.Nodes {
 			columns := strings.Fields(lines[2+i])
-			if columns[0] != m.name || columns[2] != m.addr || columns[3] != "front,room" || columns[4] != "full" || (columns[len(columns)-1] == "asked") != (m == n) {
-				t.Errorf("parlor members at %s says %q, want %s full, and only itself as asked", n.name, lines[2+i], m.name)
+			if columns[0] != m.Name || columns[2] != m.Public || columns[3] != "front,room" || columns[4] != "full" || (columns[len(columns)-1] == "asked") != (m == n) {
+				t.Errorf("parlor members at %s says %q, want %s full, and only itself as asked", n.Name, lines[2+i], m.Name)
 			}
 		}
 	}
-	for _, n := range f.nodes {
-		r := n.publish(f.roomOf(n), `{}`)
+	for _, n := range c.Nodes {
+		r := n.Publish(c.RoomOf(n), `{}`)
 		if r.Durability != "quorum-fsync" || !slices.Contains([]string{"2/3", "3/3"}, r.Replicas) {
-			t.Errorf("publish at %s: got %+v, want quorum-fsync by 2 or 3 replicas", n.name, r)
+			t.Errorf("publish at %s: got %+v, want quorum-fsync by 2 or 3 replicas", n.Name, r)
 		}
 	}
 }
@@ -48,8 +47,8 @@ func TestClusterForms(t *testing.T) {
 func TestClusterRefuses(t *testing.T) {
 	t.Parallel()
 	key, otherKey := gossipKey(t), gossipKey(t)
-	f := startFleet(t, 3, "--gossip-key-file", key)
-	before := f.settled()
+	c := startCluster(t, 3, "--gossip-key-file", key)
+	before := c.WaitStable()
 
 	// Nodes with the right gossip key learn the reason, and end by themselves.
 	for name, tc := range map[string]struct {
@@ -60,7 +59,7 @@ func TestClusterRefuses(t *testing.T) {
 		"another replica count": {[]string{"--replicas", "2"}, []string{"2", "3", "replicas"}},
 		"another history":       {[]string{"--history", "10"}, []string{"10", "1000", "history"}},
 	} {
-		stranger := f.stranger(append([]string{"--gossip-key-file", key}, tc.flags...)...)
+		stranger := outsiderArgs(c, append([]string{"--gossip-key-file", key}, tc.flags...)...)
 		p := parlor(t, stranger...)
 		code, said := p.Wait().ExitCode(), p.Stderr.Lines()
 		last := said[len(said)-1]
@@ -80,16 +79,16 @@ func TestClusterRefuses(t *testing.T) {
 		"another cluster's name": {"--gossip-key-file", key, "--cluster-name", "other"},
 		"another gossip key":     {"--gossip-key-file", otherKey},
 	} {
-		marks := make(map[*node]int)
-		for _, n := range f.nodes {
+		marks := make(map[*nodetest.Node]int)
+		for _, n := range c.Nodes {
 			marks[n] = len(n.Stderr.Lines())
 		}
-		p := parlor(t, f.stranger(flags...)...)
-		wait.Eventually(f.t, name+" is spoken of by both", func() error {
+		p := parlor(t, outsiderArgs(c, flags...)...)
+		wait.Eventually(c.T, name+" is spoken of by both", func() error {
 			if complaint(p.Stderr.Lines()) == "" {
 				return fmt.Errorf("the stranger said nothing of it: %s", p.Stderr.String())
 			}
-			for _, n := range f.nodes {
+			for _, n := range c.Nodes {
 				if complaint(n.Stderr.Lines()[marks[n]:]) != "" {
 					return nil
 				}
@@ -97,14 +96,14 @@ func TestClusterRefuses(t *testing.T) {
 			return fmt.Errorf("no node said anything of it")
 		})
 		t.Logf("%s: the stranger: %s", name, complaint(p.Stderr.Lines()))
-		t.Logf("%s: a node: %s", name, complaint(f.nodes[0].Stderr.Lines()[marks[f.nodes[0]]:]))
+		t.Logf("%s: a node: %s", name, complaint(c.Nodes[0].Stderr.Lines()[marks[c.Nodes[0]]:]))
 		if strings.Contains(p.Stderr.String(), "msg=ready") {
 			t.Errorf("%s: the stranger says that it is ready, want it to wait", name)
 		}
 		_ = p.Cmd.Process.Kill()
 		p.Wait()
 	}
-	if after := f.settled(); after.Version != before.Version {
+	if after := c.WaitStable(); after.Version != before.Version {
 		t.Errorf("ring %d became %d", before.Version, after.Version)
 	}
 }
@@ -120,14 +119,14 @@ func complaint(lines []string) string {
 	return lines[i]
 }
 
-// stranger returns the command line of a server that tries to join the fleet. The given flags come
+// outsiderArgs returns the command line of a server that tries to join the cluster. The given flags come
 // last, so they override others.
-func (f *fleet) stranger(flags ...string) []string {
-	f.t.Helper()
-	port := ports.Take(f.t)
+func outsiderArgs(c *nodetest.Cluster, flags ...string) []string {
+	c.T.Helper()
+	port := ports.Take(c.T)
 	return slices.Concat([]string{
-		"serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", f.t.TempDir(), "--history", "1000",
-		"--node", "stranger", "--cluster", ports.Local(port), "--join", f.nodes[0].cluster, "--join", f.nodes[1].cluster, "--expect", "3",
+		"serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", c.T.TempDir(), "--history", "1000",
+		"--node", "stranger", "--cluster", ports.Local(port), "--join", c.Nodes[0].Cluster, "--join", c.Nodes[1].Cluster, "--expect", "3",
 	}, flags)
 }
 

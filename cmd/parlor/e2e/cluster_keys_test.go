@@ -9,6 +9,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterKeys checks that a cluster with certificates and encryption works like one without. It
@@ -16,18 +17,18 @@ import (
 func TestClusterKeys(t *testing.T) {
 	t.Parallel()
 	dir, foreign := certificates(t, "n1", "n2", "n3"), certificates(t, "stranger")
-	f := newFleet(t, 3)
-	for _, n := range f.nodes {
-		n.flags = append(n.flags, nodes.KeyFlags(dir, n.name)...)
+	c := newCluster(t, 3)
+	for _, n := range c.Nodes {
+		n.Flags = append(n.Flags, nodes.KeyFlags(dir, n.Name)...)
 	}
-	f.start(f.nodes...)
-	f.settled()
-	killInTurn(f)
+	c.Run(c.Nodes...)
+	c.WaitStable()
+	killInTurn(c)
 
 	// The stranger's certificate is from another authority, but its gossip key is right.
-	before := f.settled()
+	before := c.WaitStable()
 	flags := append(nodes.KeyFlags(foreign, "stranger"), "--gossip-key-file", filepath.Join(dir, "gossip.key"))
-	p := parlor(t, f.stranger(flags...)...)
+	p := parlor(t, outsiderArgs(c, flags...)...)
 	said := func() string {
 		i := slices.IndexFunc(p.Stderr.Lines(), func(line string) bool {
 			return strings.Contains(line, "certificate") && strings.Contains(line, "authority")
@@ -44,19 +45,19 @@ func TestClusterKeys(t *testing.T) {
 	}
 	_ = p.Cmd.Process.Kill()
 	p.Wait()
-	wait.Eventually(f.t, "the stranger is forgotten", func() error {
-		for _, n := range f.nodes {
-			ring, err := n.ring()
+	wait.Eventually(c.T, "the stranger is forgotten", func() error {
+		for _, n := range c.Nodes {
+			ring, err := n.Ring(t.Context())
 			if err != nil {
 				return err
 			}
-			if m := member(ring, "stranger"); m != nil {
-				return fmt.Errorf("%s knows it as %s", n.name, m.State)
+			if m := nodetest.Member(ring, "stranger"); m != nil {
+				return fmt.Errorf("%s knows it as %s", n.Name, m.State)
 			}
 		}
 		return nil
 	})
-	if after := f.settled(); after.Version != before.Version {
+	if after := c.WaitStable(); after.Version != before.Version {
 		t.Errorf("ring %d became %d", before.Version, after.Version)
 	}
 }

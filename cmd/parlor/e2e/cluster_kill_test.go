@@ -2,58 +2,60 @@ package e2e_test
 
 import (
 	"math"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // killInTurn kills each node in turn and starts it again, while messages are published at all
 // nodes. No acknowledged message may be lost or get two ids, and streams at the other nodes must
 // continue.
-func killInTurn(f *fleet) {
-	f.t.Helper()
+func killInTurn(c *nodetest.Cluster) {
+	c.T.Helper()
 	var loads []*load
 	var readers []*follower
-	for _, n := range f.nodes {
-		readers = append(readers, f.follow(n, "", "a"), f.follow(n, "plain", "b"), f.follow(n, "", "b", "a"),
-			f.follow(n, "roam", "a"), f.follow(n, "roam", "b", "a"))
+	for _, n := range c.Nodes {
+		readers = append(readers, follow(c, n, "", "a"), follow(c, n, "plain", "b"), follow(c, n, "", "b", "a"),
+			follow(c, n, "roam", "a"), follow(c, n, "roam", "b", "a"))
 	}
 	for _, room := range []string{"a", "b"} {
-		loads = append(loads, f.publishTo(room, "load-"+room))
+		loads = append(loads, startLoad(c, room, "load-"+room))
 	}
 	flow := func(more int64) {
-		f.t.Helper()
+		c.T.Helper()
 		for _, l := range loads {
-			l.flows(f.t, more)
+			l.flows(c.T, more)
 		}
 	}
 	flow(20)
-	for _, victim := range f.nodes {
-		owned := f.ownerOf("a") == victim
-		f.crash(victim)
+	for _, victim := range c.Nodes {
+		owned := c.Owner("room", "a") == victim
+		victim.Kill()
 		flow(20)
-		f.start(victim)
-		f.settled()
-		f.t.Logf("%s killed and back, which owned a: %v", victim.name, owned)
+		victim.Run()
+		c.WaitStable()
+		c.T.Logf("%s killed and back, which owned a: %v", victim.Name, owned)
 		flow(20)
 	}
 	last := make(map[string]string)
 	sent := make(map[string][]publication)
 	for _, l := range loads {
 		sent[l.room] = l.end()
-		last[l.room] = f.any().publish(l.room, `{"key":"last"}`).ID
-		f.t.Logf("%s: %s", l.room, tally(sent[l.room]))
+		last[l.room] = c.Any().Publish(l.room, `{"key":"last"}`).ID
+		c.T.Logf("%s: %s", l.room, tally(sent[l.room]))
 	}
 	for _, r := range readers {
 		r.reaches(last)
 	}
 	for _, l := range loads {
-		f.audit(l.room, sent[l.room], readers)
+		checkDelivery(c, l.room, sent[l.room], readers)
 	}
 }
 
-// audit compares the messages that were published to a room with those that its readers received,
+// checkDelivery compares the messages that were published to a room with those that its readers received,
 // which must be all of them, and with the history at every node.
-func (f *fleet) audit(room string, sent []publication, readers []*follower) {
-	f.t.Helper()
-	book := newLedger(f.t)
+func checkDelivery(c *nodetest.Cluster, room string, sent []publication, readers []*follower) {
+	c.T.Helper()
+	book := newLedger(c.T)
 	for _, p := range sent {
 		if p.answer.ID != "" {
 			book.answered(p)
@@ -67,15 +69,15 @@ func (f *fleet) audit(room string, sent []publication, readers []*follower) {
 		book.check(all, math.MaxInt)
 		shown := make(map[string]bool)
 		for _, m := range all {
-			shown[keyOf(f.t, m)] = true
+			shown[keyOf(c.T, m)] = true
 		}
 		for _, p := range sent {
 			if p.refused != nil && shown[p.key] {
-				f.t.Errorf("%s was refused, %v, and is shown", p.key, p.refused)
+				c.T.Errorf("%s was refused, %v, and is shown", p.key, p.refused)
 			}
 		}
 	}
-	for _, n := range f.up() {
-		book.check(n.history(room), 1000)
+	for _, n := range c.Serving() {
+		book.check(n.History(room), 1000)
 	}
 }

@@ -1,9 +1,9 @@
 package e2e_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -12,9 +12,10 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// loadPace is the time between two messages of one publisher. With it, all publishers of a fleet
+// loadPace is the time between two messages of one publisher. With it, all publishers of a cluster
 // together need several seconds to fill a history, so a client that reconnects in time gets no gap.
 const loadPace = 40 * time.Millisecond
 
@@ -22,8 +23,7 @@ const loadPace = 40 * time.Millisecond
 // start there are two: one uses Idempotency-Keys, and the other does not.
 type load struct {
 	room, name string
-	doors      []*node
-	client     *http.Client
+	targets    []*nodetest.Node
 	stop       chan struct{}
 	work       sync.WaitGroup
 	done       atomic.Int64 // number of accepted messages
@@ -32,21 +32,19 @@ type load struct {
 	sent []publication // guarded by mu
 }
 
-// publishTo starts a load on a room. The name is part of its messages, to distinguish them from
+// startLoad starts a load on a room. The name is part of its messages, to distinguish them from
 // others.
-func (f *fleet) publishTo(room, name string) *load {
-	f.t.Helper()
-	transport := &http.Transport{MaxIdleConnsPerHost: 16}
+func startLoad(c *nodetest.Cluster, room, name string) *load {
+	c.T.Helper()
 	l := &load{
-		room: room, name: name, doors: f.nodes, stop: make(chan struct{}),
-		client: &http.Client{Transport: transport, Timeout: wait.Timeout / 2},
+		room: room, name: name, targets: c.Nodes, stop: make(chan struct{}),
 	}
-	for i := range f.up() {
+	for i := range c.Serving() {
 		for _, keyed := range []bool{true, false} {
 			l.work.Go(func() { l.publisher(i, keyed) })
 		}
 	}
-	f.t.Cleanup(func() { l.end(); transport.CloseIdleConnections() })
+	c.T.Cleanup(func() { l.end() })
 	return l
 }
 
@@ -104,19 +102,20 @@ func (l *load) deliver(at int, keyed bool, p publication) publication {
 	defer tick.Stop()
 	lost := false // the outcome of an attempt is unknown
 	for deadline := time.Now().Add(wait.Timeout); ; at++ {
-		node := l.doors[at%len(l.doors)]
-		door := server{addr: node.public, client: l.client}
-		answer, err := door.post("room="+l.room, key, p.body)
-		var no *refusal
+		node := l.targets[at%len(l.targets)]
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Timeout/2)
+		answer, err := node.Client.Publish(ctx, "room="+l.room, key, p.body)
+		cancel()
+		var no *nodetest.Refusal
 		switch {
 		case err == nil:
 			p.answer, p.refused = answer, nil
 			return p
 		case errors.Is(err, syscall.ECONNREFUSED):
 		case errors.As(err, &no) && no.Outcome == "not_accepted":
-			p.refused, p.failed = no, append(p.failed, node.name+": "+err.Error())
+			p.refused, p.failed = no, append(p.failed, node.Name+": "+err.Error())
 		case errors.As(err, &no):
-			lost, p.failed = true, append(p.failed, node.name+": "+err.Error())
+			lost, p.failed = true, append(p.failed, node.Name+": "+err.Error())
 		default:
 			lost, p.cuts = true, p.cuts+1
 		}
@@ -156,4 +155,17 @@ func tally(sent []publication) string {
 		}
 	}
 	return fmt.Sprintf("%d answered, %d refused, %d of unknown fate; %d attempts were cut off, failed: %v", answered, refused, unknown, cuts, failed)
+}
+
+// finish stops the load, waits until the readers have all messages of its room, and checks them.
+func (l *load) finish(c *nodetest.Cluster, readers ...*follower) (last nodetest.Receipt) {
+	c.T.Helper()
+	sent := l.end()
+	c.T.Log(tally(sent))
+	last = c.Any().Publish(l.room, `{"key":"last"}`)
+	for _, r := range readers {
+		r.reaches(map[string]string{l.room: last.ID})
+	}
+	checkDelivery(c, l.room, sent, readers)
+	return last
 }

@@ -3,31 +3,14 @@ package e2e_test
 import (
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
-
-// set changes the value of a flag that the node already has.
-func (n *node) set(flag, value string) {
-	n.t.Helper()
-	i := slices.Index(n.flags, flag)
-	if i < 0 {
-		n.t.Fatalf("%s has no flag %s: %q", n.name, flag, n.flags)
-	}
-	n.flags = slices.Clone(n.flags)
-	n.flags[i+1] = value
-}
-
-// move changes the cluster address of a node that does not run. It is used at the next start.
-func (n *node) move(address string) {
-	n.cluster = address
-	n.set("--cluster", address)
-}
 
 // elsewhere returns a free cluster address with that IP address, and with a port that no test has
 // used before. If the machine does not have the address, the test is skipped.
@@ -41,28 +24,25 @@ func elsewhere(t *testing.T, ip string) string {
 	return net.JoinHostPort(ip, strconv.Itoa(ports.Take(t)))
 }
 
-// retireAll stops all nodes at the same time.
-func (f *fleet) retireAll() {
-	f.t.Helper()
-	for _, n := range f.nodes {
-		n.here(false)
-		n.Signal(syscall.SIGTERM)
+// endAll stops all nodes at the same time.
+func endAll(c *nodetest.Cluster) {
+	c.T.Helper()
+	for _, n := range c.Nodes {
+		n.Interrupt(syscall.SIGTERM)
 	}
-	for _, n := range f.nodes {
-		if state := n.Wait(); state.ExitCode() != 0 {
-			f.t.Fatalf("%s ended with %v, want 0", n.name, state)
-		}
+	for _, n := range c.Nodes {
+		n.WantSuccess()
 	}
 }
 
 // joinAll gives all nodes the current addresses of all nodes.
-func (f *fleet) joinAll() {
+func joinAll(c *nodetest.Cluster) {
 	var join []string
-	for _, n := range f.nodes {
-		join = append(join, n.cluster)
+	for _, n := range c.Nodes {
+		join = append(join, n.Cluster)
 	}
-	for _, n := range f.nodes {
-		n.set("--join", strings.Join(join, ","))
+	for _, n := range c.Nodes {
+		setFlag(n, "--join", strings.Join(join, ","))
 	}
 }
 
@@ -71,70 +51,66 @@ func (f *fleet) joinAll() {
 // messages are published and read, and none may be lost.
 func TestClusterMoves(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	r := f.follow(f.nodes[0], "", "a")
-	l := f.publishTo("a", "load")
+	c := startCluster(t, 3)
+	r := follow(c, c.Nodes[0], "", "a")
+	l := startLoad(c, "a", "load")
 	step := func(what string) {
 		t.Helper()
 		t.Log(what)
-		ring := f.settled()
-		for _, n := range f.nodes {
-			host, _, _ := net.SplitHostPort(n.cluster)
-			if at := member(ring, n.name).Address; !strings.HasPrefix(at, host+":") {
-				t.Errorf("after %q the others know %s at %s, want it at %s", what, n.name, at, n.cluster)
+		ring := c.WaitStable()
+		for _, n := range c.Nodes {
+			host, _, _ := net.SplitHostPort(n.Cluster)
+			if at := nodetest.Member(ring, n.Name).Address; !strings.HasPrefix(at, host+":") {
+				t.Errorf("after %q the others know %s at %s, want it at %s", what, n.Name, at, n.Cluster)
 			}
 		}
 		l.flows(t, 30)
 	}
 	step("nobody has moved")
-	for i, n := range f.nodes {
+	for i, n := range c.Nodes {
 		l.flows(t, 30)
-		f.retire(n)
-		n.move(elsewhere(t, fmt.Sprintf("127.0.0.%d", i+2)))
-		n.set("--join", f.nodes[(i+1)%3].cluster)
-		f.start(n)
-		step(n.name + " has moved")
+		n.End()
+		n.Cluster = elsewhere(t, fmt.Sprintf("127.0.0.%d", i+2))
+		setFlag(n, "--join", c.Nodes[(i+1)%3].Cluster)
+		n.Run()
+		step(n.Name + " has moved")
 	}
 
-	f.retireAll()
-	for i, n := range f.nodes {
-		n.move(elsewhere(t, fmt.Sprintf("127.0.0.%d", i+12)))
+	endAll(c)
+	for i, n := range c.Nodes {
+		n.Cluster = elsewhere(t, fmt.Sprintf("127.0.0.%d", i+12))
 	}
-	f.joinAll()
-	f.start(f.nodes...)
+	joinAll(c)
+	c.Run(c.Nodes...)
 	step("all have moved at once")
 
-	f.crash(f.nodes...)
-	first := f.nodes[0].cluster
-	f.nodes[0].move(f.nodes[1].cluster)
-	f.nodes[1].move(f.nodes[2].cluster)
-	f.nodes[2].move(first)
-	f.start(f.nodes...)
+	c.KillAll()
+	first := c.Nodes[0].Cluster
+	c.Nodes[0].Cluster = c.Nodes[1].Cluster
+	c.Nodes[1].Cluster = c.Nodes[2].Cluster
+	c.Nodes[2].Cluster = first
+	c.Run(c.Nodes...)
 	step("all have each other's addresses")
 
-	sent := l.end()
-	last := f.any().publish("a", `{"key":"last"}`).ID
-	r.reaches(map[string]string{"a": last})
-	t.Log(tally(sent))
-	f.audit("a", sent, []*follower{r})
+	l.finish(c, r)
 }
 
 // TestClusterOldJoin starts a node again after all others have left the addresses in its --join. It
 // must find them at the addresses that they had when it stopped.
 func TestClusterOldJoin(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	sent := f.nodes[0].publishN("a", 1, 5)
-	for i, n := range f.nodes[1:] {
-		f.retire(n)
-		n.move(elsewhere(t, fmt.Sprintf("127.0.0.%d", i+2)))
-		f.start(n)
-		f.settled()
+	c := startCluster(t, 3)
+	sent := c.Nodes[0].PublishNumbers("a", 1, 5)
+	for i, n := range c.Nodes[1:] {
+		n.End()
+		n.Cluster = elsewhere(t, fmt.Sprintf("127.0.0.%d", i+2))
+		n.Run()
+		c.WaitStable()
 	}
-	f.retire(f.nodes[0])
-	f.start(f.nodes[0])
-	f.settled()
-	if got := f.nodes[0].history("a"); len(got) != len(sent) {
+	c.Nodes[0].End()
+	c.Nodes[0].Run()
+	c.WaitStable()
+	if got := c.Nodes[0].History("a"); len(got) != len(sent) {
 		t.Errorf("the node that came back knows %d messages, want %d", len(got), len(sent))
 	}
 }

@@ -8,41 +8,43 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterMinority pauses two of three nodes. The third one must refuse messages that it can't
 // commit, and send its clients to other nodes. When the others run again, it must work as before.
 func TestClusterMinority(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	alone, others := f.nodes[0], f.nodes[1:]
-	own, theirs := f.roomOf(alone), f.roomOf(others[0])
+	c := startCluster(t, 3)
+	alone, others := c.Nodes[0], c.Nodes[1:]
+	own, theirs := c.RoomOf(alone), c.RoomOf(others[0])
 	rooms := []string{own, theirs}
-	before := make(map[string]receipt)
-	streams := make(map[string]*stream)
+	before := make(map[string]nodetest.Receipt)
+	streams := make(map[string]*nodetest.Stream)
 	for _, room := range rooms {
-		before[room] = alone.publish(room, `{"key":"before"}`)
-		streams[room] = alone.open("/connect?room=" + room)
-		before[room].want(t, streams[room].message())
+		before[room] = alone.Publish(room, `{"key":"before"}`)
+		streams[room] = alone.Open("/connect?room=" + room)
+		streams[room].Want(before[room])
 	}
-	f.freeze(others...)
-	alone.here(true)
+	for _, n := range others {
+		n.Freeze()
+	}
 
 	refused := make(map[string][]string)
 	for _, room := range rooms {
 		begin, early := time.Now(), 0
 		for i := range 20 {
 			key := fmt.Sprintf("alone-%d", i)
-			_, err := alone.post("room="+room, "", fmt.Sprintf(`{"key":%q}`, key))
-			var no *refusal
+			_, err := alone.TryPublish("room="+room, "", fmt.Sprintf(`{"key":%q}`, key))
+			var no *nodetest.Refusal
 			switch {
 			case err == nil:
 				t.Fatalf("publish %s to %s: one node of three accepted it, want a refusal", key, room)
 			case !errors.As(err, &no):
 				t.Fatalf("publish %s: got %v, want a refusal", key, err)
-			case no.status == 503 && no.Outcome == "not_accepted":
+			case no.Status == 503 && no.Outcome == "not_accepted":
 				refused[room] = append(refused[room], key)
-			case no.status == 504 && len(refused[room]) == 0:
+			case no.Status == 504 && len(refused[room]) == 0:
 				early++ // the message may have reached the other nodes
 			default:
 				t.Errorf("publish %s: %v, after %d refusals", key, no, len(refused[room]))
@@ -57,33 +59,35 @@ func TestClusterMinority(t *testing.T) {
 		t.Logf("%s: %d of unknown fate first, %d refused, all in %v", room, early, len(refused[room]), time.Since(begin))
 	}
 	for room, st := range streams {
-		if rest := st.rest(); len(rest) != 0 || st.complete {
-			t.Errorf("%s: got %v, and an end for good: %v; want nothing, and to be broken off", room, rest, st.complete)
+		if rest := st.Rest(); len(rest) != 0 || st.Complete {
+			t.Errorf("%s: got %v, and an end for good: %v; want nothing, and to be broken off", room, rest, st.Complete)
 		}
-		checkRetry(t, st)
-		if id := st.parser.LastEventID(); id != before[room].ID {
+		st.WantRetry()
+		if id := st.Parser.LastEventID(); id != before[room].ID {
 			t.Errorf("%s: the last id is %q, not %s", room, id, before[room].ID)
 		}
-		st = alone.open("/connect?room="+room, resumeAt(before[room].ID))
-		if _, err := st.readMessage(); !errors.Is(err, io.ErrUnexpectedEOF) {
+		st = alone.Open("/connect?room="+room, nodetest.LastEventID(before[room].ID))
+		if _, err := st.TryMessage(); !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("%s: a new stream brought %v, want it to be broken off", room, err)
 		}
-		checkRetry(t, st)
+		st.WantRetry()
 	}
 
-	f.thaw(others...)
-	f.settled()
+	for _, n := range others {
+		n.Thaw()
+	}
+	c.WaitStable()
 	for _, room := range rooms {
-		for _, n := range f.nodes {
-			wait.Until(t, n.name+" is ready", func() bool { return !n.notReady() })
-			st := n.open("/connect?room="+room, resumeAt(before[room].ID))
-			after := n.publish(room, `{"key":"after-`+n.name+`"}`)
-			for e := st.message(); e.ID != after.ID; e = st.message() {
+		for _, n := range c.Nodes {
+			wait.Until(t, n.Name+" is ready", func() bool { return !notReady(n) })
+			st := n.Open("/connect?room="+room, nodetest.LastEventID(before[room].ID))
+			after := n.Publish(room, `{"key":"after-`+n.Name+`"}`)
+			for e := st.Message(); e.ID != after.ID; e = st.Message() {
 				t.Logf("%s: %s %s", room, e.ID, e.Data)
 			}
 		}
 		book := newLedger(t)
-		history := alone.history(room)
+		history := alone.History(room)
 		book.check(history, 1000)
 		for _, m := range history {
 			for _, key := range refused[room] {
@@ -92,13 +96,5 @@ func TestClusterMinority(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// checkRetry checks that a stream has received a time for reconnecting.
-func checkRetry(t *testing.T, st *stream) {
-	t.Helper()
-	if retry, ok := st.parser.Retry(); !ok || retry < time.Second || retry > 5*time.Second {
-		t.Errorf("the stream ended with retry %v, %v, want 1 s to 5 s", retry, ok)
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterRecovers loses so many nodes with their disks that the cluster can't continue. Then it
@@ -15,72 +18,62 @@ func TestClusterRecovers(t *testing.T) {
 	for _, tc := range []struct{ size, left int }{{3, 1}, {5, 2}} {
 		t.Run(fmt.Sprintf("%d of %d", tc.left, tc.size), func(t *testing.T) {
 			t.Parallel()
-			f := startFleet(t, tc.size)
-			f.crash(f.nodes[1])
-			f.start(f.nodes[1]) // raises the version of the ring above that of a new cluster
-			f.settled()
-			before := make(map[string][]kept)
+			c := startCluster(t, tc.size)
+			c.Nodes[1].Kill()
+			c.Nodes[1].Run() // raises the version of the ring above that of a new cluster
+			c.WaitStable()
+			before := make(map[string][]nodetest.Message)
 			for i := range 30 {
 				room := fmt.Sprintf("room%d", i)
-				f.any().publishN(room, 1, 5)
-				before[room] = f.any().history(room)
+				c.Any().PublishNumbers(room, 1, 5)
+				before[room] = c.Any().History(room)
 			}
-			f.crash(f.nodes...)
-			left, lost := f.nodes[:tc.left], f.nodes[tc.left:]
+			c.KillAll()
+			left, lost := c.Nodes[:tc.left], c.Nodes[tc.left:]
 			want := newestOf(t, left)
 			t.Logf("%d of %d rooms are left", len(want), len(before))
-			f.recover(left, lost)
+			recoverFrom(c, left, lost)
 			first := left[0]
-			f.start(f.nodes...)
-			f.settled()
+			c.Run(c.Nodes...)
+			c.WaitStable()
 			for room, id := range want {
 				checkLeft(t, first, room, before[room], id)
 			}
-			f.crash(first)
+			first.Kill()
 			for room, id := range want {
-				checkLeft(t, f.any(), room, before[room], id)
+				checkLeft(t, c.Any(), room, before[room], id)
 			}
 		})
 	}
 }
 
-// recover prepares the first of the remaining nodes to start the cluster again, and gives empty
+// recoverFrom prepares the first of the remaining nodes to start the cluster again, and gives empty
 // disks to all others.
-func (f *fleet) recover(left, lost []*node) {
-	f.t.Helper()
+func recoverFrom(c *nodetest.Cluster, left, lost []*nodetest.Node) {
+	c.T.Helper()
 	first := left[0]
-	args := []string{"recover", "--data", first.data}
+	args := []string{"recover", "--data", first.Data}
 	for _, n := range left[1:] {
-		file := filepath.Join(f.t.TempDir(), n.name+".tar")
-		succeed(f.t, "backup", "--data", n.data, file)
+		file := filepath.Join(c.T.TempDir(), n.Name+".tar")
+		proctest.Run(c.T, binary, "backup", "--data", n.Data, file)
 		args = append(args, file)
 	}
-	said := succeed(f.t, args...)
-	if !strings.Contains(said, lost[0].name) || !strings.Contains(said, "Nothing was changed") {
-		f.t.Errorf("the dry run says %s, want that nothing was changed, and %s", said, lost[0].name)
+	said := proctest.Run(c.T, binary, args...)
+	if !strings.Contains(said, lost[0].Name) || !strings.Contains(said, "Nothing was changed") {
+		c.T.Errorf("the dry run says %s, want that nothing was changed, and %s", said, lost[0].Name)
 	}
-	f.t.Log(succeed(f.t, append(args, "--yes")...))
-	for _, n := range f.others(first) {
-		n.data = f.t.TempDir()
+	c.T.Log(proctest.Run(c.T, binary, append(args, "--yes")...))
+	for _, n := range c.Others(first) {
+		n.LoseData()
 	}
-}
-
-// succeed runs parlor, checks that the exit code is 0, and returns its output.
-func succeed(t *testing.T, args ...string) string {
-	t.Helper()
-	p := parlor(t, args...)
-	if state := p.Wait(); state.ExitCode() != 0 {
-		t.Fatalf("%q ended with %v, want 0: %s", args, state, p.Stderr.String())
-	}
-	return p.Stdout.String()
 }
 
 // newestOf returns the newest id of each room on the disks of these nodes, which must not run.
-func newestOf(t *testing.T, nodes []*node) map[string]string {
+func newestOf(t *testing.T, nodes []*nodetest.Node) map[string]string {
 	t.Helper()
 	newest := make(map[string]string)
 	for _, n := range nodes {
-		for line := range strings.Lines(succeed(t, "inspect", n.data, "--rooms")) {
+		for line := range strings.Lines(proctest.Run(t, binary, "inspect", n.Data, "--rooms")) {
 			columns := strings.Split(line, "\t")
 			if len(columns) < 3 || !strings.Contains(columns[2], "-") || columns[2] == "0-0" {
 				continue
@@ -96,15 +89,15 @@ func newestOf(t *testing.T, nodes []*node) map[string]string {
 
 // checkLeft checks that the room has the same messages as before up to that id, and that new
 // messages follow them.
-func checkLeft(t *testing.T, n *node, room string, before []kept, id string) {
+func checkLeft(t *testing.T, n *nodetest.Node, room string, before []nodetest.Message, id string) {
 	t.Helper()
-	end := slices.IndexFunc(before, func(m kept) bool { return m.ID == id }) + 1
-	after := n.history(room)
+	end := slices.IndexFunc(before, func(m nodetest.Message) bool { return m.ID == id }) + 1
+	after := n.History(room)
 	if end == 0 || len(after) < end || fmt.Sprint(after[:end]) != fmt.Sprint(before[:end]) {
 		t.Fatalf("%s has %v, want first %v up to %s", room, after, before, id)
 	}
 	last := position(t, after[len(after)-1].ID)
-	if next := position(t, n.publish(room, `{"key":"after"}`).ID); next.Seq != last.Seq+1 || next.Epoch <= position(t, id).Epoch {
+	if next := position(t, n.Publish(room, `{"key":"after"}`).ID); next.Seq != last.Seq+1 || next.Epoch <= position(t, id).Epoch {
 		t.Errorf("%s goes on with %v after %v", room, next, last)
 	}
 }
@@ -113,33 +106,33 @@ func checkLeft(t *testing.T, n *node, room string, before []kept, id string) {
 // all disks are lost. A client that has seen a message from after the backup must get a reset.
 func TestClusterBackup(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 4)
-	before := make(map[string][]kept)
+	c := startCluster(t, 4)
+	before := make(map[string][]nodetest.Message)
 	for i := range 20 {
 		room := fmt.Sprintf("room%d", i)
-		f.any().publishN(room, 1, 3)
-		before[room] = f.any().history(room)
+		c.Any().PublishNumbers(room, 1, 3)
+		before[room] = c.Any().History(room)
 	}
 	var admins []string
-	for _, n := range f.nodes {
-		admins = append(admins, "http://"+n.admin)
+	for _, n := range c.Nodes {
+		admins = append(admins, "http://"+n.Admin)
 	}
-	files := strings.Fields(succeed(t, "backup", "--admin", strings.Join(admins, ","), t.TempDir()))
-	if len(files) != len(f.nodes) {
+	files := strings.Fields(proctest.Run(t, binary, "backup", "--admin", strings.Join(admins, ","), t.TempDir()))
+	if len(files) != len(c.Nodes) {
 		t.Fatalf("the backup is in %q, want a file for each node", files)
 	}
-	lost := f.any().publish("room0", `{"key":"lost"}`)
-	f.crash(f.nodes...)
-	for _, n := range f.nodes {
-		n.data = t.TempDir()
+	lost := c.Any().Publish("room0", `{"key":"lost"}`)
+	c.KillAll()
+	for _, n := range c.Nodes {
+		n.LoseData()
 	}
-	succeed(t, append([]string{"restore", "--data", f.nodes[0].data}, files...)...)
-	f.start(f.nodes...)
-	f.settled()
+	proctest.Run(t, binary, append([]string{"restore", "--data", c.Nodes[0].Data}, files...)...)
+	c.Run(c.Nodes...)
+	c.WaitStable()
 	for room, messages := range before {
-		checkLeft(t, f.nodes[3], room, messages, messages[len(messages)-1].ID)
+		checkLeft(t, c.Nodes[3], room, messages, messages[len(messages)-1].ID)
 	}
-	if e := f.any().open("/connect?room=room0", "Last-Event-ID: "+lost.ID).message(); e.Name != "reset" {
+	if e := c.Any().Open("/connect?room=room0", "Last-Event-ID: "+lost.ID).Message(); e.Name != "reset" {
 		t.Errorf("come back with %s, which is not in the backup: got %s %s, want a reset", lost.ID, e.Name, e.Data)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestClusterRollingRestart stops each node properly and starts it again, while messages are
@@ -47,25 +48,25 @@ func previousRelease(t *testing.T) string {
 
 // restartEach starts nodes with one program, and restarts each of them with the program under test.
 func restartEach(t *testing.T, first string) {
-	f := newFleet(t, 3)
-	for _, n := range f.nodes {
-		n.program = first
+	c := newCluster(t, 3)
+	for _, n := range c.Nodes {
+		n.Program = first
 	}
-	f.start(f.nodes...)
-	f.settled()
+	c.Run(c.Nodes...)
+	c.WaitStable()
 	var readers []*follower
-	for _, n := range f.nodes {
-		readers = append(readers, f.follow(n, "", "a"), f.follow(n, "", "b", "a"))
+	for _, n := range c.Nodes {
+		readers = append(readers, follow(c, n, "", "a"), follow(c, n, "", "b", "a"))
 	}
-	a, b := f.publishTo("a", "load-a"), f.publishTo("b", "load-b")
-	for _, n := range f.nodes {
+	a, b := startLoad(c, "a", "load-a"), startLoad(c, "b", "load-b")
+	for _, n := range c.Nodes {
 		a.flows(t, 50)
 		b.flows(t, 50)
-		f.retire(n)
+		n.End()
 		a.flows(t, 50)
-		n.program = binary
-		f.start(n)
-		f.settled()
+		n.Program = binary
+		n.Run()
+		c.WaitStable()
 	}
 	last := make(map[string]string)
 	for _, l := range []*load{a, b} {
@@ -76,13 +77,13 @@ func restartEach(t *testing.T, first string) {
 				t.Errorf("publish %s: got %q before it was accepted, want no answer but that", p.key, p.failed)
 			}
 		}
-		last[l.room] = f.any().publish(l.room, `{"key":"last"}`).ID
+		last[l.room] = c.Any().Publish(l.room, `{"key":"last"}`).ID
 	}
 	for _, r := range readers {
 		r.reaches(last)
 	}
-	f.audit("a", a.sent, readers)
-	f.audit("b", b.sent, readers)
+	checkDelivery(c, "a", a.sent, readers)
+	checkDelivery(c, "b", b.sent, readers)
 }
 
 // TestClusterEmptyDisk starts a node again after its disk was lost. The node must copy its rooms
@@ -90,90 +91,80 @@ func restartEach(t *testing.T, first string) {
 // dies after that.
 func TestClusterEmptyDisk(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	owner := f.ownerOf("a")
-	victim, third := f.others(owner)[0], f.others(owner)[1]
-	r := f.follow(third, "", "a")
-	l := f.publishTo("a", "load")
+	c := startCluster(t, 3)
+	owner := c.Owner("room", "a")
+	victim, third := c.Others(owner)[0], c.Others(owner)[1]
+	r := follow(c, third, "", "a")
+	l := startLoad(c, "a", "load")
 	l.flows(t, 100)
-	before := f.settled()
-	f.crash(victim)
-	if err := os.RemoveAll(victim.data); err != nil {
+	before := c.WaitStable()
+	victim.Kill()
+	if err := os.RemoveAll(victim.Data); err != nil {
 		t.Fatal(err)
 	}
 	l.flows(t, 50)
-	f.start(victim)
-	after := f.settled()
-	if was, is := member(before, victim.name).Life, member(after, victim.name).Life; was == is {
-		t.Errorf("%s has the life %d with an empty disk, want another than before", victim.name, is)
+	victim.Run()
+	after := c.WaitStable()
+	if was, is := nodetest.Member(before, victim.Name).Life, nodetest.Member(after, victim.Name).Life; was == is {
+		t.Errorf("%s has the life %d with an empty disk, want another than before", victim.Name, is)
 	}
 	learned := false
-	for _, n := range f.nodes {
-		learned = learned || strings.Contains(n.Stderr.String(), victim.name+" (learner)")
+	for _, n := range c.Nodes {
+		learned = learned || strings.Contains(n.Stderr.String(), victim.Name+" (learner)")
 	}
 	if !learned {
-		t.Errorf("no ring had %s as a learner, want one", victim.name)
+		t.Errorf("no ring had %s as a learner, want one", victim.Name)
 	}
 	l.flows(t, 50)
-	owner = f.ownerOf("a")
-	f.crash(owner)
+	owner = c.Owner("room", "a")
+	owner.Kill()
 	if owner == third {
 		t.Log("the owner was the reader's node")
 	}
 	l.flows(t, 50)
-	f.settled()
-	sent := l.end()
-	last := f.any().publish("a", `{"key":"last"}`).ID
-	r.reaches(map[string]string{"a": last})
-	t.Log(tally(sent))
-	f.audit("a", sent, []*follower{r})
+	c.WaitStable()
+	l.finish(c, r)
 }
 
 // TestClusterShrinks kills two of five nodes, one after the other, and does not start them again.
 // The rooms of the first one must have new replicas before the second one dies.
 func TestClusterShrinks(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 5)
-	r := f.follow(f.nodes[0], "", "a")
-	l := f.publishTo("a", "load")
+	c := startCluster(t, 5)
+	r := follow(c, c.Nodes[0], "", "a")
+	l := startLoad(c, "a", "load")
 	for range 2 {
 		l.flows(t, 50)
-		f.crash(f.ownerOf("a"))
+		c.Owner("room", "a").Kill()
 		l.flows(t, 50)
-		f.settled()
+		c.WaitStable()
 	}
-	sent := l.end()
-	last := f.any().publish("a", `{"key":"last"}`)
+	last := l.finish(c, r)
 	if last.Replicas != "3/3" && last.Replicas != "2/3" {
 		t.Errorf("the last message has %s replicas, want 2 or 3 of 3", last.Replicas)
 	}
-	r.reaches(map[string]string{"a": last.ID})
-	t.Log(tally(sent))
-	f.audit("a", sent, []*follower{r})
 }
 
 // TestClusterLastOfThree kills one of three nodes, and stops another one before the cluster has
 // adapted to that. The third node must continue alone, and also after a restart.
 func TestClusterLastOfThree(t *testing.T) {
 	t.Parallel()
-	f := startFleet(t, 3)
-	sent := f.nodes[0].publishN("a", 1, 5)
-	f.crash(f.nodes[2])
-	wait.Eventually(f.t, "the ring is without the dead node", func() error {
-		ring, err := f.nodes[1].ring()
-		if err == nil && member(ring, "n3") != nil {
+	c := startCluster(t, 3)
+	sent := c.Nodes[0].PublishNumbers("a", 1, 5)
+	c.Nodes[2].Kill()
+	wait.Eventually(c.T, "the ring is without the dead node", func() error {
+		ring, err := c.Nodes[1].Ring(t.Context())
+		if err == nil && nodetest.Member(ring, "n3") != nil {
 			err = fmt.Errorf("it is not")
 		}
 		return err
 	})
-	f.retire(f.nodes[0])
-	f.settled()
-	sent = append(sent, f.nodes[1].publishN("a", 6, 10)...)
-	f.crash(f.nodes[1])
-	f.start(f.nodes[1])
-	f.settled()
-	st := f.nodes[1].open("/connect?room=a")
-	for _, r := range append(sent, f.nodes[1].publish("a", `{"n":11}`)) {
-		r.want(t, st.message())
-	}
+	c.Nodes[0].End()
+	c.WaitStable()
+	sent = append(sent, c.Nodes[1].PublishNumbers("a", 6, 10)...)
+	c.Nodes[1].Kill()
+	c.Nodes[1].Run()
+	c.WaitStable()
+	st := c.Nodes[1].Open("/connect?room=a")
+	st.Want(append(sent, c.Nodes[1].Publish("a", `{"n":11}`))...)
 }

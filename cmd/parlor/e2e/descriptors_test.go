@@ -1,11 +1,15 @@
 package e2e_test
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestDescriptorsRunOut opens more connections than the process may have open files. Open streams
@@ -14,11 +18,15 @@ import (
 func TestDescriptorsRunOut(t *testing.T) {
 	t.Parallel()
 	const limit = 256
-	s := launch(t, server{data: t.TempDir(), limit: limit})
+	s := newNode(t)
+	s.Wrap = func(args []string) []string {
+		return append([]string{"/bin/sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, limit)}, args...)
+	}
+	s.Run()
 	// These requests open connections that stay open, so the test can use them later.
-	s.publish("a", `{"n":0}`)
-	s.metric("parlor_streams_open")
-	var live []*stream
+	s.Publish("a", `{"n":0}`)
+	s.Metric("parlor_streams_open")
+	var live []*nodetest.Stream
 	for range limit {
 		st, how := knock(t, s)
 		if how == "live" {
@@ -31,28 +39,26 @@ func TestDescriptorsRunOut(t *testing.T) {
 		t.Errorf("%d streams are open with %d files, want at least half as many", len(live), limit)
 	}
 
-	leave := crowdIn(t, tcp(s.addr), limit/8)
+	leave := crowdIn(t, tcp(s.Public), limit/8)
 	wait.Until(t, "connections are closed at once", func() bool {
 		_, how := knock(t, s)
 		return how == "closed"
 	})
-	leaveAdmin := crowdIn(t, tcp(s.admin), limit/2)
-	last := crowdIn(t, tcp(s.addr), 1)
-	wait.Until(t, "accepts fail", func() bool { return s.metric("parlor_http_accept_errors_total") > 0 })
-	sent := s.publishN("a", 1, 5)
+	leaveAdmin := crowdIn(t, tcp(s.Admin), limit/2)
+	last := crowdIn(t, tcp(s.Public), 1)
+	wait.Until(t, "accepts fail", func() bool { return s.Metric("parlor_http_accept_errors_total") > 0 })
+	sent := s.PublishNumbers("a", 1, 5)
 	for _, st := range live {
-		st.message()
-		for _, r := range sent {
-			r.want(t, st.message())
-		}
-		st.close()
+		st.Message()
+		st.Want(sent...)
+		st.Close()
 	}
 	leave()
 	leaveAdmin()
 	last()
 
 	gone := time.Now()
-	wait.Until(t, "the streams are gone", func() bool { return s.metric("parlor_streams_open") == 0 })
+	s.WaitForMetric("the streams are gone", "parlor_streams_open", 0)
 	wait.Until(t, "a stream can be had again", func() bool {
 		_, how := knock(t, s)
 		return how == "live"
@@ -63,10 +69,10 @@ func TestDescriptorsRunOut(t *testing.T) {
 		if how != "live" {
 			t.Fatalf("stream %d after the crowd has left: %s", i, how)
 		}
-		st.message()
-		sent[0].want(t, st.message())
+		st.Message()
+		st.Want(sent[0])
 	}
-	s.terminate()
+	s.End()
 }
 
 // crowdIn opens that many connections and sends nothing. The function that it returns closes them.
@@ -92,23 +98,21 @@ func crowdIn(t *testing.T, dial dialer, count int) (leave func()) {
 // knock tries to open a stream and returns the result: "live", or "retry" if the stream ended at
 // once with a time for reconnecting, or "closed" if there was no answer. For other answers it is
 // the status line.
-func knock(t *testing.T, s *server) (*stream, string) {
+func knock(t *testing.T, s *nodetest.Node) (*nodetest.Stream, string) {
 	t.Helper()
-	st, err := tryOpen(t, s.dial(), "/connect?room=a")
+	st, err := s.TryOpen("/connect?room=a")
 	if err != nil {
 		return nil, "closed"
 	}
-	if st.head[0] != "HTTP/1.1 200 OK" {
-		return st, st.head[0]
+	if st.Head[0] != "HTTP/1.1 200 OK" {
+		return st, st.Head[0]
 	}
-	e, err := st.read()
-	if ended(err) {
-		if retry, ok := st.parser.Retry(); !ok || retry < time.Second || retry > 5*time.Second {
-			t.Errorf("turned away with retry %v, %v, want 1 s to 5 s", retry, ok)
-		}
+	e, err := st.TryEvent()
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		st.WantRetry()
 		return st, "retry"
 	}
-	if err != nil || string(e.Data) != greeting {
+	if err != nil || string(e.Data) != nodetest.Greeting {
 		t.Errorf("a stream begins with %s %s, %v, want the greeting", e.Name, e.Data, err)
 	}
 	return st, "live"

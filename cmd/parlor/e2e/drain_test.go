@@ -15,20 +15,21 @@ import (
 
 	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // crowdSize is the number of streams with which a drain takes more than a second.
 const crowdSize = 1500
 
 // crowd opens many streams in a room without messages.
-func crowd(t *testing.T, s *server) []net.Conn {
+func crowd(t *testing.T, s *nodetest.Node) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, crowdSize)
 	var openers sync.WaitGroup
 	for w := range 4 {
 		openers.Go(func() {
 			for i := w; i < len(conns); i += 4 {
-				conn, err := tcp(s.addr)()
+				conn, err := tcp(s.Public)()
 				if err != nil {
 					t.Error(err)
 					return
@@ -50,7 +51,7 @@ func crowd(t *testing.T, s *server) []net.Conn {
 		}
 	})
 	wait.Until(t, "all streams are open", func() bool {
-		return t.Failed() || s.metric("parlor_streams_open") >= crowdSize
+		return t.Failed() || s.Metric("parlor_streams_open") >= crowdSize
 	})
 	return conns
 }
@@ -60,49 +61,45 @@ func crowd(t *testing.T, s *server) []net.Conn {
 func TestDrain(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--drain", "60s")
-	before := s.publish("a", `{"n":1}`)
-	var watchers []*stream
+	before := s.Publish("a", `{"n":1}`)
+	var watchers []*nodetest.Stream
 	for range 20 {
-		watchers = append(watchers, s.open("/connect?room=a"))
+		watchers = append(watchers, s.Open("/connect?room=a"))
 	}
 	conns := crowd(t, s)
 	s.Signal(syscall.SIGTERM)
-	wait.Until(t, "the server is not ready", s.notReady)
+	wait.Until(t, "the server is not ready", func() bool { return notReady(s) })
 	wait.Until(t, "streams are being closed", func() bool {
-		return s.metric(`parlor_streams_closed_total{reason="shutdown"}`) >= 5
+		return s.Metric(`parlor_streams_closed_total{reason="shutdown"}`) >= 5
 	})
 
-	during := s.publish("a", `{"n":2}`)
-	late, err := tryOpen(t, tcp(s.addr), "/connect?room=a", resumeAt(before.ID))
-	if err != nil || late.head[0] != "HTTP/1.1 200 OK" || !strings.HasPrefix(late.Header("Content-Type"), "text/event-stream") {
+	during := s.Publish("a", `{"n":2}`)
+	late, err := s.TryOpen("/connect?room=a", nodetest.LastEventID(before.ID))
+	if err != nil || late.Head[0] != "HTTP/1.1 200 OK" || !strings.HasPrefix(late.Header("Content-Type"), "text/event-stream") {
 		t.Fatalf("open a stream during the drain: got %v, want 200 with an event stream", err)
 	}
-	if rest := late.rest(); len(rest) != 0 {
+	if rest := late.Rest(); len(rest) != 0 {
 		t.Errorf("a stream during the drain got %v, want nothing", rest)
 	}
-	if retry, ok := late.parser.Retry(); !ok || retry < time.Second || retry > 5*time.Second {
-		t.Errorf("a stream during the drain was told to retry after %v, %v", retry, ok)
-	}
-	if s.metric("parlor_streams_open") == 0 {
+	late.WantRetry()
+	if s.Metric("parlor_streams_open") == 0 {
 		t.Error("the drain was over too soon to tell anything")
 	}
-	if state := s.Wait(); state.ExitCode() != 0 {
-		t.Errorf("the server ended with %v, want 0", state)
-	}
+	s.WantSuccess()
 	checkFarewells(t, conns)
 
-	s = s.again()
+	s.Run()
 	got := 0
 	for _, st := range watchers {
-		rest := st.rest()
-		before.want(t, rest[0])
+		rest := st.Rest()
+		wantMessage(t, rest[0], before)
 		if len(rest) == 2 {
-			during.want(t, rest[1])
+			wantMessage(t, rest[1], during)
 			got++
 			continue
 		}
-		back := s.open("/connect?room=a", resumeAt(st.parser.LastEventID()))
-		during.want(t, back.message())
+		back := s.Open("/connect?room=a", nodetest.LastEventID(st.Parser.LastEventID()))
+		back.Want(during)
 	}
 	t.Logf("%d of %d streams got the message during the drain, the others after it", got, len(watchers))
 }
@@ -142,11 +139,11 @@ func checkFarewells(t *testing.T, conns []net.Conn) {
 func TestSecondSignal(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--drain", "60s")
-	sent := s.publish("a", `{"n":1}`)
+	sent := s.Publish("a", `{"n":1}`)
 	crowd(t, s)
 	s.Signal(syscall.SIGTERM)
 	wait.Until(t, "the drain is under way", func() bool {
-		return s.metric(`parlor_streams_closed_total{reason="shutdown"}`) >= crowdSize/10
+		return s.Metric(`parlor_streams_closed_total{reason="shutdown"}`) >= crowdSize/10
 	})
 	again := time.Now()
 	s.Signal(syscall.SIGTERM)
@@ -156,10 +153,10 @@ func TestSecondSignal(t *testing.T) {
 	}
 	t.Logf("ended %v after the second signal", time.Since(again))
 
-	s = s.again()
-	st := s.open("/connect?room=a")
-	sent.want(t, st.message())
-	if next := s.publish("a", `{"n":2}`); position(t, next.ID).Epoch <= position(t, sent.ID).Epoch {
+	s.Run()
+	st := s.Open("/connect?room=a")
+	st.Want(sent)
+	if next := s.Publish("a", `{"n":2}`); position(t, next.ID).Epoch <= position(t, sent.ID).Epoch {
 		t.Errorf("%s follows %s, though the end was not clean", next.ID, sent.ID)
 	}
 }

@@ -11,23 +11,24 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // breakingAnswers forwards requests to a server, and breaks the connection in the middle of every
 // third answer.
-func breakingAnswers(t *testing.T, s *server) (url string, broken *atomic.Int64) {
+func breakingAnswers(t *testing.T, s *nodetest.Node) (url string, broken *atomic.Int64) {
 	t.Helper()
 	var count atomic.Int64
 	broken = new(atomic.Int64)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		req, err := http.NewRequestWithContext(r.Context(), r.Method, s.url(r.URL.RequestURI()), r.Body)
+		req, err := http.NewRequestWithContext(r.Context(), r.Method, s.URL(r.URL.RequestURI()), r.Body)
 		if err != nil {
 			t.Error(err)
 			return
 		}
 		req.Header = r.Header.Clone()
 		req.ContentLength = r.ContentLength
-		resp, err := s.client.Do(req)
+		resp, err := s.HTTP.Do(req)
 		if err != nil {
 			panic(http.ErrAbortHandler) // the server is down
 		}
@@ -82,34 +83,27 @@ func TestDurableStream(t *testing.T) {
 		t.Helper()
 		return command(stdin, append([]string{"stream"}, args...)...)
 	}
-	succeed := func(p *proctest.Process) string {
-		t.Helper()
-		if code := p.Wait().ExitCode(); code != 0 {
-			t.Fatalf("%q ended with %d: %s", p.Cmd.Args, code, p.Stderr.String())
-		}
-		return strings.TrimSpace(p.Stdout.String())
-	}
 
-	succeed(stream("", "create", "jobs/ü 7", "--type", "text/plain", "--ttl", "1h"))
+	stream("", "create", "jobs/ü 7", "--type", "text/plain", "--ttl", "1h").WantSuccess()
 	reader := command("", "tail", "--stream", "jobs/ü 7")
-	middle := succeed(stream(numbers(1, 100_000), "append", "jobs/ü 7", "--timeout", "1m"))
+	middle := strings.TrimSpace(stream(numbers(1, 100_000), "append", "jobs/ü 7", "--timeout", "1m").WantSuccess())
 	s.Kill()
-	s.againHere()
-	succeed(stream(numbers(100_001, 200_000), "append", "jobs/ü 7", "--timeout", "1m"))
-	succeed(stream("", "append", "jobs/ü 7", "the end"))
-	succeed(stream("", "close", "jobs/ü 7"))
+	s.Run()
+	stream(numbers(100_001, 200_000), "append", "jobs/ü 7", "--timeout", "1m").WantSuccess()
+	stream("", "append", "jobs/ü 7", "the end").WantSuccess()
+	stream("", "close", "jobs/ü 7").WantSuccess()
 
 	if want := numbers(1, 200_000) + "the end"; reader.Wait().ExitCode() != 0 || reader.Stdout.String() != want {
 		t.Errorf("the reader ended with %d and %d bytes, want %d", reader.Cmd.ProcessState.ExitCode(), len(reader.Stdout.String()), len(want))
 	}
-	rest := parlor(t, "stream", "read", "jobs/ü 7", "--offset", middle, "--server", s.url(""))
+	rest := parlor(t, "stream", "read", "jobs/ü 7", "--offset", middle, "--server", s.URL(""))
 	rest.Wait()
 	if want := numbers(100_001, 200_000) + "the end"; rest.Stdout.String() != want {
 		t.Errorf("from the middle there are %d bytes, want %d", len(rest.Stdout.String()), len(want))
 	}
 	for range 3 { // one answer to delete breaks
-		succeed(parlor(t, "stream", "create", "short", "--server", s.url("")))
-		succeed(stream("", "delete", "short"))
+		parlor(t, "stream", "create", "short", "--server", s.URL("")).WantSuccess()
+		stream("", "delete", "short").WantSuccess()
 	}
 	if broken.Load() == 0 {
 		t.Error("no answer was broken")
@@ -124,7 +118,7 @@ func TestDurableMessages(t *testing.T) {
 	stream := func(stdin string, args ...string) (code int, stdout, stderr string) {
 		t.Helper()
 		cmd := proctest.Command(t, binary, append([]string{"stream"}, args...)...)
-		cmd.Env = append(cmd.Env, "PARLOR_SERVER="+s.url(""))
+		cmd.Env = append(cmd.Env, "PARLOR_SERVER="+s.URL(""))
 		cmd.Stdin = strings.NewReader(stdin)
 		p := proctest.Start(t, cmd)
 		code = p.Wait().ExitCode()

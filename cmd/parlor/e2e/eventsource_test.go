@@ -12,6 +12,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // script prints what an EventSource receives, with one line for each event. The timer keeps Node.js
@@ -29,13 +30,13 @@ setInterval(() => {}, 1000);
 // the server restarts, and gets exactly the messages that it missed.
 func TestEventSource(t *testing.T) {
 	t.Parallel()
-	if err := exec.Command("node", "--experimental-eventsource", "-e", "new EventSource('http://127.0.0.1:1').close()").Run(); err != nil {
+	if err := exec.Command("node", "--experimental-eventsource", "-e", "new EventSource('http://127.0.0.1:1').Close()").Run(); err != nil {
 		t.Skip("no EventSource to test with: install Node.js 20 or later")
 	}
 	s := start(t)
 	r := newRelay(t)
-	r.pointTo(s.addr)
-	sent := s.publishN("a", 1, 2)
+	r.pointTo(s.Public)
+	sent := s.PublishNumbers("a", 1, 2)
 	var readers []*proctest.Process
 	for _, path := range []string{"/connect?room=a", "/events?room=a"} {
 		cmd := proctest.Command(t, "node", "--experimental-eventsource", "-e", script, "http://"+r.addr()+path)
@@ -48,16 +49,16 @@ func TestEventSource(t *testing.T) {
 		}
 	}
 	seen(1 + 2)
-	sent = append(sent, s.publishN("a", 3, 4)...)
+	sent = append(sent, s.PublishNumbers("a", 3, 4)...)
 	seen(1 + 4)
-	for i, end := range []func(*server){func(s *server) { s.Kill() }, (*server).terminate} {
+	for i, end := range []func(*nodetest.Node){(*nodetest.Node).Kill, (*nodetest.Node).End} {
 		r.pointTo("")
 		end(s)
-		s = s.again()
-		sent = append(sent, s.publishN("a", 5+3*i, 6+3*i)...)
-		r.pointTo(s.addr)
+		s.Run()
+		sent = append(sent, s.PublishNumbers("a", 5+3*i, 6+3*i)...)
+		r.pointTo(s.Public)
 		seen(len(sent) + 2 + i)
-		sent = append(sent, s.publish("a", fmt.Sprintf(`{"n":%d}`, 7+3*i)))
+		sent = append(sent, s.Publish("a", fmt.Sprintf(`{"n":%d}`, 7+3*i)))
 		seen(len(sent) + 2 + i)
 	}
 	for i, name := range []string{"broadcast", "message"} {

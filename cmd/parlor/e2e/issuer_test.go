@@ -9,9 +9,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // issuer creates valid tokens for servers with its flags, and invalid ones. It does not use the
@@ -85,9 +88,6 @@ func hs256(secret []byte) func([]byte) []byte {
 // unsigned returns the signature for the algorithm none.
 func unsigned([]byte) []byte { return nil }
 
-// bearing returns the header line with a token.
-func bearing(token string) string { return "Authorization: Bearer " + token }
-
 // secretParts returns the parts of a token that must not appear anywhere. The header is not one of
 // them, because most tokens have the same.
 func secretParts(token string) []string {
@@ -101,22 +101,16 @@ func secretParts(token string) []string {
 	return parts
 }
 
-// startFleet starts a fleet. The test's own requests to it use a token that may do everything.
-func (is *issuer) startFleet(size int, flags ...string) *fleet {
+// startCluster starts a cluster. The test's own requests to it use a token that may do everything.
+func (is *issuer) startCluster(size int, flags ...string) *nodetest.Cluster {
 	is.t.Helper()
-	f := newFleet(is.t, size, append(is.flags, flags...)...)
-	for _, n := range f.nodes {
-		n.token = is.of("the test")
-	}
-	f.start(f.nodes...)
-	f.settled()
-	return f
+	return nodetest.StartClusterWithToken(is.t, binary, is.of("the test"), size, slices.Concat(clusterFlags, is.flags, flags)...)
 }
 
 // start starts a single server. The test's own requests to it use a token that may do everything.
-func (is *issuer) start(flags ...string) *server {
+func (is *issuer) start(flags ...string) *nodetest.Node {
 	is.t.Helper()
 	s := start(is.t, append(is.flags, flags...)...)
-	s.token = is.of("the test")
+	s.Token = is.of("the test")
 	return s
 }

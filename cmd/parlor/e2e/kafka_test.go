@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestKafkaOutage stops the broker while messages are published at three nodes. Meanwhile it kills
@@ -16,11 +17,11 @@ import (
 func TestKafkaOutage(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "out")
-	f := startFleet(t, 3, b.produced("--history", "10")...)
+	c := startCluster(t, 3, b.produced("--history", "10")...)
 	rooms := []string{"a", "b", "c"}
 	var loads []*load
 	for _, room := range rooms {
-		loads = append(loads, f.publishTo(room, "load-"+room))
+		loads = append(loads, startLoad(c, room, "load-"+room))
 	}
 	flow := func(more int64) {
 		t.Helper()
@@ -31,18 +32,18 @@ func TestKafkaOutage(t *testing.T) {
 	flow(40)
 	b.stop()
 	flow(100)
-	for _, n := range f.nodes {
-		f.crash(n)
+	for _, n := range c.Nodes {
+		n.Kill()
 		flow(40)
-		f.start(n)
-		f.settled()
+		n.Run()
+		c.WaitStable()
 		flow(20)
 	}
 	newest := make(map[string]string)
 	sent := make(map[string][]publication)
 	for _, l := range loads {
 		sent[l.room] = l.end()
-		last := f.any().publish(l.room, `{"key":"last"}`)
+		last := c.Any().Publish(l.room, `{"key":"last"}`)
 		newest[l.room] = last.ID
 		t.Logf("%s: %s", l.room, tally(sent[l.room]))
 	}
@@ -67,24 +68,24 @@ func TestKafkaAfterCrash(t *testing.T) {
 	b := newBroker(t, "out")
 	s := start(t, b.produced("--history", "10")...)
 	newest := make(map[string]string)
-	sent := make(map[string][]receipt)
+	sent := make(map[string][]nodetest.Receipt)
 	publish := func(from, to int) {
 		for _, room := range []string{"a", "b", "c", "d"} {
-			sent[room] = append(sent[room], s.publishN(room, from, to)...)
+			sent[room] = append(sent[room], s.PublishNumbers(room, from, to)...)
 			newest[room] = sent[room][len(sent[room])-1].ID
 		}
 	}
 	publish(1, 50)
 	s.Kill()
-	s = s.again()
+	s.Run()
 	publish(51, 60)
 	s.Kill()
-	inspect := parlor(t, "inspect", s.data, "--room", "a")
+	inspect := parlor(t, "inspect", s.Data, "--room", "a")
 	if inspect.Wait(); !strings.Contains(inspect.Stdout.String(), "\noutbox     50 messages, 0 events\n") {
 		t.Errorf("with 60 messages that are not delivered, of which the history keeps ten:\n%s", inspect.Stdout.String())
 	}
 	b.start()
-	s.again()
+	s.Run()
 	out := b.read("out")
 	out.until(newest)
 	for room, all := range sent {
@@ -101,12 +102,12 @@ func TestKafkaStatus(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, "out", "in")
 	alone, s := start(t), start(t, b.produced("--kafka-consume", "in")...)
-	shows := func(s *server, what string, connected bool) {
+	shows := func(s *nodetest.Node, what string, connected bool) {
 		t.Helper()
 		want := fmt.Sprintf(`{"producer":{"connected":%v},"consumer":{"connected":%v,"currentAggregation":{}}}`, connected, connected)
 		wait.Until(t, what+": "+want, func() bool {
 			var status json.RawMessage
-			s.get("/kafka/status", &status)
+			s.GetWithRetry("/kafka/status", &status)
 			return string(status) == want
 		})
 	}
@@ -114,10 +115,10 @@ func TestKafkaStatus(t *testing.T) {
 	shows(s, "before the broker is there", false)
 	b.start()
 	shows(s, "with a broker", true)
-	s.publish("a", `{"n":1}`)
+	s.Publish("a", `{"n":1}`)
 	b.stop()
 	shows(s, "while the broker is away", false)
-	s.publish("a", `{"n":2}`)
+	s.Publish("a", `{"n":2}`)
 	b.start()
 	shows(s, "when the broker is back", true)
 }
@@ -128,7 +129,7 @@ func TestKafkaStatus(t *testing.T) {
 func TestKafkaConsume(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "in", "out")
-	f := startFleet(t, 3, b.produced("--kafka-consume", "in")...)
+	c := startCluster(t, 3, b.produced("--kafka-consume", "in")...)
 	rooms := []string{"a", "b", "c", "d", "e", "f"}
 	const each = 150
 	write := func(from, to int) {
@@ -145,7 +146,7 @@ func TestKafkaConsume(t *testing.T) {
 		t.Helper()
 		wait.Eventually(t, fmt.Sprintf("%d records are published to each room", n), func() error {
 			for _, room := range rooms {
-				if seq := f.any().info(room).Seq; seq < uint64(n) {
+				if seq := c.Any().Info(room).Seq; seq < uint64(n) {
 					return fmt.Errorf("%d to %s", seq, room)
 				}
 			}
@@ -154,16 +155,16 @@ func TestKafkaConsume(t *testing.T) {
 	}
 	write(1, each)
 	has(1)
-	victim := f.nodes[1]
-	f.crash(victim)
+	victim := c.Nodes[1]
+	victim.Kill()
 	write(each+1, 2*each)
 	has(2 * each)
-	f.start(victim)
-	f.settled()
+	victim.Run()
+	c.WaitStable()
 	write(2*each+1, 3*each)
 	has(3 * each)
 	for _, room := range rooms {
-		history := f.any().history(room)
+		history := c.Any().History(room)
 		if len(history) != 3*each {
 			t.Fatalf("%s has %d messages, want %d", room, len(history), 3*each)
 		}
@@ -177,7 +178,7 @@ func TestKafkaConsume(t *testing.T) {
 }
 
 // kcatReads checks that kcat finds these messages of a room in the topic out.
-func (b *broker) kcatReads(room string, messages []kept) {
+func (b *broker) kcatReads(room string, messages []nodetest.Message) {
 	b.t.Helper()
 	type record struct {
 		Key     string

@@ -14,6 +14,7 @@ import (
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // broker is a Kafka broker in this process. It can be stopped and started again with the same data.
@@ -153,7 +154,7 @@ func (tp *topic) complete(room string) {
 }
 
 // holds checks that the topic contains a message as its publisher received it in the answer.
-func (tp *topic) holds(room, event string, r receipt) {
+func (tp *topic) holds(room, event string, r nodetest.Receipt) {
 	tp.t.Helper()
 	rec := tp.of(room).byID[r.ID]
 	if rec == nil {

@@ -13,13 +13,14 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // publication is a message that was sent, with its result.
 type publication struct {
 	key, body string
-	answer    receipt // without an ID if there was no answer, or a refusal
-	refused   *refusal
+	answer    nodetest.Receipt // without an ID if there was no answer, or a refusal
+	refused   *nodetest.Refusal
 	failed    []string // earlier answers with a status other than 200
 	cuts      int      // number of attempts without an answer
 }
@@ -27,7 +28,7 @@ type publication struct {
 // storm publishes from several goroutines. When it has received that many answers, it calls end.
 // Each goroutine continues until a message gets no answer. Then storm returns everything that was
 // sent.
-func storm(s *server, room, name string, answers int64, end func()) []publication {
+func storm(s *nodetest.Node, room, name string, answers int64, end func()) []publication {
 	var (
 		workers sync.WaitGroup
 		mu      sync.Mutex
@@ -42,7 +43,7 @@ func storm(s *server, room, name string, answers int64, end func()) []publicatio
 				pad := strings.Repeat("x", rand.IntN(300))
 				p := publication{key: key, body: fmt.Sprintf(`{"key":%q,"pad":%q}`, key, pad)}
 				var err error
-				p.answer, err = s.post("room="+room, key, p.body)
+				p.answer, err = s.TryPublish("room="+room, key, p.body)
 				answered := err == nil || errors.As(err, &p.refused)
 				mu.Lock()
 				sent = append(sent, p)
@@ -97,7 +98,7 @@ func (l *ledger) answered(p publication) {
 // check compares the ledger with a history that keeps that many messages. The history must end at
 // the newest known message or later. Its seqs must have no hole, and its epochs must not decrease.
 // It must contain all known messages in its range, and no key twice.
-func (l *ledger) check(history []kept, keeps int) {
+func (l *ledger) check(history []nodetest.Message, keeps int) {
 	l.t.Helper()
 	if len(history) == 0 {
 		if l.newest > 0 {
@@ -135,7 +136,7 @@ func (l *ledger) check(history []kept, keeps int) {
 }
 
 // keyOf returns the key in the data of a message.
-func keyOf(t *testing.T, m kept) string {
+func keyOf(t *testing.T, m nodetest.Message) string {
 	t.Helper()
 	var body struct{ Key string }
 	if err := json.Unmarshal(m.Data, &body); err != nil {
@@ -147,7 +148,7 @@ func keyOf(t *testing.T, m kept) string {
 // checkResume checks how clients reconnect. With an id in the history, a client must get exactly
 // the messages after it. With an older id, it must learn how many messages are lost. With an id
 // that never existed, it must get a reset.
-func checkResume(t *testing.T, s *server, book *ledger, history []kept) {
+func checkResume(t *testing.T, s *nodetest.Node, book *ledger, history []nodetest.Message) {
 	t.Helper()
 	for back := range min(len(history), 11) {
 		at := len(history) - 1 - back
@@ -159,44 +160,44 @@ func checkResume(t *testing.T, s *server, book *ledger, history []kept) {
 		if at.Seq+1 >= oldest.Seq {
 			continue
 		}
-		st := s.open("/connect?room=a", resumeAt(id))
-		gap := st.gap("trimmed")
+		st := s.Open("/connect?room=a", nodetest.LastEventID(id))
+		gap := st.WantGap("trimmed")
 		from, to := position(t, gap.From), position(t, gap.To)
 		if from.Seq != at.Seq+1 || to.Seq != oldest.Seq-1 || book.byID[gap.From] == nil || book.byID[gap.To] == nil {
 			t.Errorf("after %s came a gap of %+v before %v", id, gap, oldest)
 		}
-		st.expect(history)
-		st.close()
+		st.WantHistory(history)
+		st.Close()
 		break // one is enough, and a map's first key is random
 	}
-	st := s.open("/connect?room=a", resumeAt("7-1"))
-	if e := st.message(); e.Name != "reset" {
+	st := s.Open("/connect?room=a", nodetest.LastEventID("7-1"))
+	if e := st.Message(); e.Name != "reset" {
 		t.Errorf("come back with an id that never was: got %s %s, want a reset", e.Name, e.Data)
 	}
-	st.expect(history)
-	st.close()
+	st.WantHistory(history)
+	st.Close()
 }
 
 // resume checks that a client which reconnects with that id gets exactly these messages.
-func resume(t *testing.T, s *server, id string, want []kept) {
+func resume(t *testing.T, s *nodetest.Node, id string, want []nodetest.Message) {
 	t.Helper()
-	st := s.open("/connect?room=a", resumeAt(id))
-	defer st.close()
-	st.expect(want)
+	st := s.Open("/connect?room=a", nodetest.LastEventID(id))
+	defer st.Close()
+	st.WantHistory(want)
 	if len(want) > 0 {
 		return
 	}
 	// No message is missing, so a bookmark must follow.
-	if e := st.next(); string(e.Data) != greeting {
+	if e := st.Event(); string(e.Data) != nodetest.Greeting {
 		t.Errorf("after %s came %s %s", id, e.Name, e.Data)
 	}
-	if e := st.next(); e.Data != nil || e.ID != id {
+	if e := st.Event(); e.Data != nil || e.ID != id {
 		t.Errorf("after %s came %s %s %s", id, e.ID, e.Name, e.Data)
 	}
 }
 
 // retry publishes all messages again. Each must exist only once and keep its first id.
-func retry(t *testing.T, s *server, book *ledger, sent []publication, history []kept) {
+func retry(t *testing.T, s *nodetest.Node, book *ledger, sent []publication, history []nodetest.Message) {
 	t.Helper()
 	before := make(map[string]string)
 	for _, m := range history {
@@ -209,7 +210,7 @@ func retry(t *testing.T, s *server, book *ledger, sent []publication, history []
 	oldest := position(t, history[0].ID)
 	for _, p := range sent {
 		first := p.answer
-		again, err := s.post("room=a", p.key, p.body)
+		again, err := s.TryPublish("room=a", p.key, p.body)
 		if err != nil {
 			t.Fatalf("retry of %s: %v", p.key, err)
 		}

@@ -40,12 +40,11 @@ func TestLoad(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := &fleet{t: t}
-			f.add()
-			f.add(test.more...)
-			f.joined().start(f.nodes...)
-			f.settled()
-			p := parlor(t, "bench", "--nodes", f.nodes[0].url("")+","+f.nodes[1].url(""),
+			c := newCluster(t, 2)
+			c.Nodes[1].Flags = append(c.Nodes[1].Flags, test.more...)
+			c.Run(c.Nodes...)
+			c.WaitStable()
+			p := parlor(t, "bench", "--nodes", c.Nodes[0].URL("")+","+c.Nodes[1].URL(""),
 				"--streams", "50,200", "--rate", "10", "--ramp", "500ms", "--duration", "1s")
 			code := p.Wait().ExitCode()
 			said := p.Stdout.String()

@@ -4,10 +4,12 @@ import (
 	"flag"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // binary is the program under test.
@@ -32,4 +34,43 @@ func TestMain(m *testing.M) {
 func parlor(t *testing.T, args ...string) *proctest.Process {
 	t.Helper()
 	return proctest.Start(t, proctest.Command(t, binary, args...))
+}
+
+// newNode returns a single node that does not run yet.
+func newNode(t *testing.T, flags ...string) *nodetest.Node {
+	t.Helper()
+	return nodetest.New(t, binary, append([]string{"serve"}, flags...)...)
+}
+
+// start starts a single node.
+func start(t *testing.T, flags ...string) *nodetest.Node {
+	t.Helper()
+	return nodetest.Start(t, binary, append([]string{"serve"}, flags...)...)
+}
+
+// clusterFlags are for tests that check every message. The history holds all messages. Updates are
+// frequent, so that readers never wait long for an event.
+var clusterFlags = []string{"serve", "--history", "1000", "--update", "100ms"}
+
+// newCluster returns a cluster that does not run yet.
+func newCluster(t *testing.T, size int) *nodetest.Cluster {
+	t.Helper()
+	return nodetest.NewCluster(t, binary, size, clusterFlags...)
+}
+
+// startCluster starts a cluster and waits until all of its nodes hold rooms.
+func startCluster(t *testing.T, size int, flags ...string) *nodetest.Cluster {
+	t.Helper()
+	return nodetest.StartCluster(t, binary, size, slices.Concat(clusterFlags, flags)...)
+}
+
+// setFlag changes the value of a flag that the node already has.
+func setFlag(n *nodetest.Node, flag, value string) {
+	n.T.Helper()
+	i := slices.Index(n.Flags, flag)
+	if i < 0 {
+		n.T.Fatalf("%s has no flag %s: %q", n.Name, flag, n.Flags)
+	}
+	n.Flags = slices.Clone(n.Flags)
+	n.Flags[i+1] = value
 }

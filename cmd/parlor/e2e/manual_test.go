@@ -110,7 +110,7 @@ func runCounter(t *testing.T, code, commands string) {
 // runClient runs the example that publishes and listens.
 func runClient(t *testing.T, code, _ string) {
 	s := start(t)
-	p := proctest.Start(t, proctest.Command(t, compile(t, "httpfront/README.md", strings.ReplaceAll(code, manualAddress, s.addr))))
+	p := proctest.Start(t, proctest.Command(t, compile(t, "httpfront/README.md", strings.ReplaceAll(code, manualAddress, s.Public))))
 	p.Says(`^\d+-1 {"message":"(Hello World)"`)
 }
 

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestKillWithoutFsync kills a server that does not wait for the disk. It may lose messages, but
@@ -17,8 +19,8 @@ func TestKillWithoutFsync(t *testing.T) {
 	for round := range 3 {
 		sent := storm(s, "a", fmt.Sprintf("round%d", round), 40, func() { _ = s.Cmd.Process.Kill() })
 		s.Wait()
-		s = s.again()
-		history := s.history("a")
+		s.Run()
+		history := s.History("a")
 		there := make(map[string]int)
 		for i, m := range history {
 			there[m.ID] = i
@@ -32,19 +34,19 @@ func TestKillWithoutFsync(t *testing.T) {
 			if p.answer.Durability != "memory" {
 				t.Fatalf("the answer says %q, want durability memory", p.answer.Durability)
 			}
-			st := s.open("/connect?room=a", resumeAt(p.answer.ID))
+			st := s.Open("/connect?room=a", nodetest.LastEventID(p.answer.ID))
 			if i, ok := there[p.answer.ID]; ok {
-				st.expect(history[i+1:])
+				st.WantHistory(history[i+1:])
 			} else {
 				lost++
-				if e := st.message(); e.Name != "reset" || !jsonHas(t, e.Data, "reason", "history_lost") {
+				if e := st.Message(); e.Name != "reset" || !jsonHas(t, e.Data, "reason", "history_lost") {
 					t.Errorf("come back with %s, which is lost: got %s %s, want a reset", p.answer.ID, e.Name, e.Data)
 				}
-				st.expect(history)
+				st.WantHistory(history)
 			}
-			st.close()
+			st.Close()
 		}
-		next := s.publish("a", fmt.Sprintf(`{"key":"after%d"}`, round))
+		next := s.Publish("a", fmt.Sprintf(`{"key":"after%d"}`, round))
 		book.saw("answer", next.ID, next.Data)
 		if at := position(t, next.ID); at.Seq != uint64(len(history)+1) {
 			t.Errorf("the next id is %s, want seq %d", next.ID, len(history)+1)
@@ -57,23 +59,21 @@ func TestKillWithoutFsync(t *testing.T) {
 func TestLostDirectory(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	old := s.publishN("a", 1, 3)
-	s.terminate()
-	if err := os.RemoveAll(s.data); err != nil {
+	old := s.PublishNumbers("a", 1, 3)
+	s.End()
+	if err := os.RemoveAll(s.Data); err != nil {
 		t.Fatal(err)
 	}
-	s = s.again()
-	fresh := s.publishN("a", 1, 3)
+	s.Run()
+	fresh := s.PublishNumbers("a", 1, 3)
 	for i := range old {
 		if old[i].ID == fresh[i].ID {
 			t.Errorf("%s stands for two messages, want another id", old[i].ID)
 		}
 	}
-	st := s.open("/connect?room=a", resumeAt(old[2].ID))
-	if e := st.message(); e.Name != "reset" || !jsonHas(t, e.Data, "id", fresh[2].ID) {
+	st := s.Open("/connect?room=a", nodetest.LastEventID(old[2].ID))
+	if e := st.Message(); e.Name != "reset" || !jsonHas(t, e.Data, "id", fresh[2].ID) {
 		t.Errorf("come back with a lost id: got %s %s, want a reset", e.Name, e.Data)
 	}
-	for _, r := range fresh {
-		r.want(t, st.message())
-	}
+	st.Want(fresh...)
 }

@@ -11,18 +11,19 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // audience is the list of a room's subscribers, according to a stream with presence=on.
 type audience struct {
-	st     *stream
+	st     *nodetest.Stream
 	people map[string]actors.Subscriber // by stream id; nil before the first list
 	kinds  map[string]int               // number of presence events by type
 }
 
-func (n *node) watch(room, client, token string) *audience {
-	n.t.Helper()
-	st := n.open("/connect?presence=on&room="+room+"&client="+client, bearing(token))
+func watchPresence(n *nodetest.Node, room, client, token string) *audience {
+	n.T.Helper()
+	st := n.Open("/connect?presence=on&room="+room+"&client="+client, nodetest.Bearer(token))
 	return &audience{st: st, kinds: make(map[string]int)}
 }
 
@@ -64,15 +65,15 @@ func (a *audience) take(data []byte, room string) error {
 
 // until reads until exactly these clients are on the list.
 func (a *audience) until(room string, clients ...string) {
-	a.st.t.Helper()
+	a.st.T.Helper()
 	slices.Sort(clients)
 	for deadline := time.Now().Add(wait.Timeout); !slices.Equal(clientsOf(slices.Collect(maps.Values(a.people))), clients); {
-		e, err := a.st.readBefore(deadline)
+		e, err := a.st.Next(deadline)
 		if err == nil && e.Name == "presence" {
 			err = a.take(e.Data, room)
 		}
 		if err != nil {
-			a.st.t.Fatalf("the audience of %s is to be %v, and is %v: %v", room, clients, a.people, err)
+			a.st.T.Fatalf("the audience of %s is to be %v, and is %v: %v", room, clients, a.people, err)
 		}
 	}
 }
@@ -87,26 +88,26 @@ func clientsOf(all []actors.Subscriber) []string {
 }
 
 // subscribers requests the list of a room's subscribers.
-func (s *server) subscribers(room string) []actors.Subscriber {
-	s.t.Helper()
+func subscribers(s *nodetest.Node, room string) []actors.Subscriber {
+	s.T.Helper()
 	var got struct {
 		Count       int
 		Subscribers []actors.Subscriber
 		Truncated   bool
 	}
-	s.get("/rooms/"+room+"/subscribers", &got)
+	s.GetWithRetry("/rooms/"+room+"/subscribers", &got)
 	if got.Count != len(got.Subscribers) || got.Truncated {
-		s.t.Errorf("subscribers of %s at %s: got %+v, want as many as it counts", room, s.addr, got)
+		s.T.Errorf("subscribers of %s at %s: got %+v, want as many as it counts", room, s.Public, got)
 	}
 	return got.Subscribers
 }
 
 // disconnect ends the streams of a client in a room, and returns their number.
-func (s *server) disconnect(room, client string) int {
-	s.t.Helper()
+func disconnect(s *nodetest.Node, room, client string) int {
+	s.T.Helper()
 	var got struct{ Disconnected int }
-	if err := s.request(http.MethodDelete, "/rooms/"+room+"/subscribers/"+client, "", "", &got); err != nil {
-		s.t.Fatalf("disconnect %s: %v", client, err)
+	if err := s.Fetch(s.T.Context(), http.MethodDelete, "/rooms/"+room+"/subscribers/"+client, "", "", &got); err != nil {
+		s.T.Fatalf("disconnect %s: %v", client, err)
 	}
 	return got.Disconnected
 }
@@ -115,43 +116,43 @@ func (s *server) disconnect(room, client string) int {
 func TestPresence(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	f := is.startFleet(3)
-	for _, owner := range f.nodes[1:] {
-		watchRoom(is, f, f.roomOf(owner))
+	c := is.startCluster(3)
+	for _, owner := range c.Nodes[1:] {
+		watchRoom(is, c, c.RoomOf(owner))
 	}
 }
 
 // watchRoom checks that presence events report all changes: clients join, leave, are disconnected,
 // and lose their node.
-func watchRoom(is *issuer, f *fleet, room string) {
-	t := f.t
+func watchRoom(is *issuer, c *nodetest.Cluster, room string) {
+	t := c.T
 	t.Helper()
-	n1, n2, n3 := f.nodes[0], f.nodes[1], f.nodes[2]
+	n1, n2, n3 := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	token := is.grant(rights{"subscribe": []string{room}, "presence": true}, claims{"sub": "ann"})
-	join := func(n *node, client string) *stream {
+	join := func(n *nodetest.Node, client string) *nodetest.Stream {
 		t.Helper()
-		return n.open("/connect?replay=0&room="+room+"&client="+client, bearing(token))
+		return n.Open("/connect?replay=0&room="+room+"&client="+client, nodetest.Bearer(token))
 	}
 	early := join(n3, "early")
-	w := n1.watch(room, "watcher", token)
+	w := watchPresence(n1, room, "watcher", token)
 	w.until(room, "early", "watcher")
 	left, out := join(n2, "left"), join(n2, "out")
 	w.until(room, "early", "left", "out", "watcher")
-	for _, n := range f.nodes {
-		if got := clientsOf(n.subscribers(room)); !slices.Equal(got, []string{"early", "left", "out", "watcher"}) {
-			t.Errorf("%s says that %v listen to %s, want early, left, out and watcher", n.name, got, room)
+	for _, n := range c.Nodes {
+		if got := clientsOf(subscribers(n, room)); !slices.Equal(got, []string{"early", "left", "out", "watcher"}) {
+			t.Errorf("%s says that %v listen to %s, want early, left, out and watcher", n.Name, got, room)
 		}
 	}
-	left.close()
+	left.Close()
 	w.until(room, "early", "out", "watcher")
-	if n := n3.disconnect(room, "out"); n != 1 {
+	if n := disconnect(n3, room, "out"); n != 1 {
 		t.Errorf("disconnect out: %d streams ended, want 1", n)
 	}
-	if out.rest(); !out.complete {
+	if out.Rest(); !out.Complete {
 		t.Error("a stream that was ended by request was broken off, want an end for good")
 	}
 	w.until(room, "early", "watcher")
-	if n := n3.disconnect(room, "out"); n != 0 {
+	if n := disconnect(n3, room, "out"); n != 0 {
 		t.Errorf("disconnect out again: %d streams ended, want 0", n)
 	}
 	if w.kinds["join"] == 0 || w.kinds["leave"] == 0 {
@@ -160,16 +161,16 @@ func watchRoom(is *issuer, f *fleet, room string) {
 
 	join(n3, "late")
 	w.until(room, "early", "late", "watcher")
-	f.crash(n3)
+	n3.Kill()
 	begin := time.Now()
 	w.until(room, "watcher")
-	t.Logf("told of those who went down with %s after %v", n3.name, time.Since(begin))
-	_, _ = early.read() // the stream has ended
+	t.Logf("told of those who went down with %s after %v", n3.Name, time.Since(begin))
+	_, _ = early.TryEvent() // the stream has ended
 	stays := join(n2, "stays")
 	w.until(room, "stays", "watcher")
-	for _, n := range f.up() {
-		wait.Eventually(f.t, n.name+" says who listens", func() error {
-			if got := clientsOf(n.subscribers(room)); !slices.Equal(got, []string{"stays", "watcher"}) {
+	for _, n := range c.Serving() {
+		wait.Eventually(c.T, n.Name+" says who listens", func() error {
+			if got := clientsOf(subscribers(n, room)); !slices.Equal(got, []string{"stays", "watcher"}) {
 				return fmt.Errorf("it says that %v do", got)
 			}
 			return nil
@@ -180,8 +181,8 @@ func watchRoom(is *issuer, f *fleet, room string) {
 			t.Errorf("got %+v, want user ann at the node of the stream", who)
 		}
 	}
-	stays.close()
-	w.st.close()
-	f.start(n3)
-	f.settled()
+	stays.Close()
+	w.st.Close()
+	n3.Run()
+	c.WaitStable()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // plainProxy is a proxy with a minimal configuration, which contains little more than the address
@@ -82,7 +83,7 @@ proxy.server = ("" => (("host" => "127.0.0.1", "port" => UPSTREAM)))
 }
 
 // start starts the proxy in front of a server and returns the address of the proxy.
-func (p plainProxy) start(t *testing.T, s *server) (addr string) {
+func (p plainProxy) start(t *testing.T, s *nodetest.Node) (addr string) {
 	t.Helper()
 	program := proctest.LookPath(t, p.program, p.from)
 	dir, err := os.MkdirTemp("", "proxy") // other users can open it, unlike t.TempDir
@@ -91,7 +92,7 @@ func (p plainProxy) start(t *testing.T, s *server) (addr string) {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	port := ports.Take(t)
-	_, upstream, _ := strings.Cut(s.addr, ":")
+	_, upstream, _ := strings.Cut(s.Public, ":")
 	fill := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(port), "UPSTREAM", upstream)
 	if err := errors.Join(os.Chmod(dir, 0o777), os.WriteFile(filepath.Join(dir, "file"), []byte(fill.Replace(p.file)), 0o644)); err != nil {
 		t.Fatal(err)
@@ -111,30 +112,27 @@ func TestPlainProxies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			via := p.start(t, s)
-			dial := tcp(via)
-			var sent []receipt
+			proxy := nodetest.At(t, name, p.start(t, s))
+			var sent []nodetest.Receipt
 			for _, end := range []struct {
 				how string
 				by  func()
-			}{{"dies", func() { s.Kill() }}, {"stops", func() { s.terminate() }}} {
-				st := openBy(t, dial, "/connect?room=a&replay=0")
-				if e := st.next(); string(e.Data) != greeting {
+			}{{"dies", func() { s.Kill() }}, {"stops", func() { s.End() }}} {
+				st := proxy.Open("/connect?room=a&replay=0")
+				if e := st.Event(); string(e.Data) != nodetest.Greeting {
 					t.Fatalf("the stream begins with %s, want the greeting", e.Data)
 				}
 				for range 5 {
-					by := *s
-					by.addr = via
-					r := by.publish("a", `{"before":"the server `+end.how+`"}`)
-					r.want(t, st.message())
+					r := proxy.Publish("a", `{"before":"the server `+end.how+`"}`)
+					st.Want(r)
 					sent = append(sent, r)
 				}
-				eachItsOwn(t, dial, sent)
+				eachItsOwn(t, proxy, sent)
 				end.by()
-				if err := st.broken(); err != nil {
+				if err := readUntilBroken(st); err != nil {
 					t.Errorf("the server %s: %v", end.how, err)
 				}
-				s = s.againHere()
+				s.Run()
 			}
 		})
 	}
@@ -142,24 +140,22 @@ func TestPlainProxies(t *testing.T) {
 
 // eachItsOwn opens several streams at the same time, each with another last id, and checks that
 // each gets its own messages.
-func eachItsOwn(t *testing.T, dial dialer, sent []receipt) {
+func eachItsOwn(t *testing.T, proxy *nodetest.Node, sent []nodetest.Receipt) {
 	t.Helper()
-	var back []*stream
+	var back []*nodetest.Stream
 	for _, r := range sent[:len(sent)-1] {
-		back = append(back, openBy(t, dial, "/connect?room=a", resumeAt(r.ID)))
+		back = append(back, proxy.Open("/connect?room=a", nodetest.LastEventID(r.ID)))
 	}
 	for i, st := range back {
-		for _, r := range sent[i+1:] {
-			r.want(t, st.message())
-		}
-		st.close()
+		st.Want(sent[i+1:]...)
+		st.Close()
 	}
 }
 
-// broken reads until the end of the stream. It returns an error if the body was complete.
-func (st *stream) broken() error {
+// readUntilBroken reads until the end of the stream. It returns an error if the body was complete.
+func readUntilBroken(st *nodetest.Stream) error {
 	for {
-		switch _, err := st.read(); {
+		switch _, err := st.TryEvent(); {
 		case err == nil:
 		case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
 			return nil

@@ -28,12 +28,12 @@ func refused(t *testing.T, env []string, args ...string) (code int, said string,
 func TestSecondProcess(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	st := s.open("/connect?room=a")
-	s.publish("a", `{"n":1}`).want(t, st.message())
+	st := s.Open("/connect?room=a")
+	st.Want(s.Publish("a", `{"n":1}`))
 
-	code, said, took := refused(t, nil, "--data", s.data)
-	if code != 2 || strings.Count(said, "\n") != 1 || !strings.Contains(said, "data: ") || !strings.Contains(said, s.data) {
-		t.Errorf("a second process ended with %d and said %q, want 2 and a sentence about %s", code, said, s.data)
+	code, said, took := refused(t, nil, "--data", s.Data)
+	if code != 2 || strings.Count(said, "\n") != 1 || !strings.Contains(said, "data: ") || !strings.Contains(said, s.Data) {
+		t.Errorf("a second process ended with %d and said %q, want 2 and a sentence about %s", code, said, s.Data)
 	}
 	within := 2 * time.Second
 	if proctest.Race {
@@ -44,11 +44,11 @@ func TestSecondProcess(t *testing.T) {
 	}
 	t.Logf("gave up after %v: %s", took, said)
 
-	next := s.publish("a", `{"n":2}`)
-	next.want(t, st.message())
+	next := s.Publish("a", `{"n":2}`)
+	st.Want(next)
 	s.Kill()
-	s = s.again()
-	next.want(t, s.open("/connect?room=a&replay=1").message())
+	s.Run()
+	s.Open("/connect?room=a&replay=1").Want(next)
 }
 
 // TestAddressTaken checks that a server reports an address that is in use, and that the server
@@ -56,13 +56,13 @@ func TestSecondProcess(t *testing.T) {
 func TestAddressTaken(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	for flag, addr := range map[string]string{"--listen": s.addr, "--admin": s.admin} {
+	for flag, addr := range map[string]string{"--listen": s.Public, "--admin": s.Admin} {
 		code, said, _ := refused(t, nil, flag, addr, "--data", t.TempDir())
 		if code == 0 || strings.Count(said, "\n") != 1 || !strings.Contains(said, addr) {
 			t.Errorf("%s: ended with %d and said %q, want a sentence about %s", flag, code, said, addr)
 		}
 	}
-	s.publish("a", `{}`)
+	s.Publish("a", `{}`)
 }
 
 // TestReadyDescriptorIsNotOpen checks that --ready-fd is refused if the descriptor is not open.

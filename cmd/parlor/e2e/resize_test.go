@@ -3,6 +3,8 @@ package e2e_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestHistoryResized restarts a server with other history sizes, after a proper stop and after a
@@ -11,30 +13,30 @@ import (
 func TestHistoryResized(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--history", "20")
-	var sent []receipt
+	var sent []nodetest.Receipt
 	book := newLedger(t)
 	for round, keeps := range []int{20, 5, 50, 1, 30, 3} {
-		s.flags = []string{"--history", fmt.Sprint(keeps)}
+		setFlag(s, "--history", fmt.Sprint(keeps))
 		if round%2 == 0 {
-			s.terminate()
+			s.End()
 		} else {
 			s.Kill()
 		}
-		s = s.again()
+		s.Run()
 		for n := range 7 {
-			r := s.publish("a", fmt.Sprintf(`{"key":"%d-%d"}`, round, n))
+			r := s.Publish("a", fmt.Sprintf(`{"key":"%d-%d"}`, round, n))
 			book.saw("answer", r.ID, r.Data)
 			sent = append(sent, r)
 		}
-		history := s.history("a")
+		history := s.History("a")
 		// A larger history starts with what the smaller one contained.
 		book.check(history, len(history))
 		if len(history) > keeps || len(history) < min(keeps, 7) {
 			t.Errorf("the history has %d messages, want at most %d, and the newest 7 of them", len(history), keeps)
 		}
 		checkResume(t, s, book, history)
-		fresh := s.open("/connect?room=a")
-		fresh.expect(history)
+		fresh := s.Open("/connect?room=a")
+		fresh.WantHistory(history)
 		if last := sent[len(sent)-1]; history[len(history)-1].ID != last.ID {
 			t.Errorf("the history ends at %s, want %s", history[len(history)-1].ID, last.ID)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestCleanRestart checks that a server which is asked to stop ends with exit code 0 and loses
@@ -17,43 +17,37 @@ import (
 func TestCleanRestart(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	first, err := s.post("room=a", "the-key", `{"n":0}`)
+	first, err := s.TryPublish("room=a", "the-key", `{"n":0}`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent := append([]receipt{first}, s.publishN("a", 1, 14)...)
-	st := s.open("/connect?room=a")
-	for _, r := range sent[5:] {
-		r.want(t, st.message())
+	sent := append([]nodetest.Receipt{first}, s.PublishNumbers("a", 1, 14)...)
+	st := s.Open("/connect?room=a")
+	st.Want(sent[5:]...)
+	s.End()
+	if rest := st.Rest(); len(rest) != 0 || st.Complete {
+		t.Errorf("the stream ended with %v, complete %v, want nothing, and to be broken off", rest, st.Complete)
 	}
-	s.terminate()
-	if rest := st.rest(); len(rest) != 0 || st.complete {
-		t.Errorf("the stream ended with %v, complete %v, want nothing, and to be broken off", rest, st.complete)
-	}
-	if retry, ok := st.parser.Retry(); !ok || retry < time.Second || retry > 5*time.Second {
-		t.Errorf("the stream ended with retry %v, %v, want 1 s to 5 s", retry, ok)
-	}
+	st.WantRetry()
 
-	s = s.again()
+	s.Run()
 	epoch := position(t, first.ID).Epoch
-	if info := s.info("a"); info.Epoch != epoch || info.Seq != 15 {
+	if info := s.Info("a"); info.Epoch != epoch || info.Seq != 15 {
 		t.Errorf("after the restart the room is %+v, want seq 15 and epoch %d", info, epoch)
 	}
-	back := s.open("/connect?room=a", resumeAt(sent[11].ID))
-	for _, r := range sent[12:] {
-		r.want(t, back.message())
-	}
-	live := s.open("/connect?room=a", resumeAt(sent[14].ID))
-	again, err := s.post("room=a", "the-key", `{"n":0}`)
+	back := s.Open("/connect?room=a", nodetest.LastEventID(sent[11].ID))
+	back.Want(sent[12:]...)
+	live := s.Open("/connect?room=a", nodetest.LastEventID(sent[14].ID))
+	again, err := s.TryPublish("room=a", "the-key", `{"n":0}`)
 	if err != nil || !again.Duplicate || again.ID != first.ID || string(again.Data) != string(first.Data) {
 		t.Errorf("publish the first again: got %+v, %v, want a duplicate of %s", again, err, first.ID)
 	}
-	next := s.publish("a", `{"n":15}`)
+	next := s.Publish("a", `{"n":15}`)
 	if got := position(t, next.ID); got.Epoch != epoch || got.Seq != 16 {
 		t.Errorf("the next id is %s, want the one after %s", next.ID, sent[14].ID)
 	}
-	next.want(t, back.message())
-	next.want(t, live.message())
+	back.Want(next)
+	live.Want(next)
 }
 
 // TestStopUnderLoad stops a server while messages are published. Each message must be accepted, or
@@ -62,17 +56,15 @@ func TestStopUnderLoad(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--history", "1000")
 	book := newLedger(t)
-	epoch := s.info("a").Epoch
+	epoch := s.Info("a").Epoch
 	for round, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGTERM} {
 		sent := storm(s, "a", fmt.Sprintf("round%d", round), 50, func() { _ = s.Cmd.Process.Signal(sig) })
-		if state := s.Wait(); state.ExitCode() != 0 {
-			t.Errorf("the server ended with %v, want 0", state)
-		}
-		s = s.again()
-		if now := s.info("a").Epoch; now != epoch {
+		s.WantSuccess()
+		s.Run()
+		if now := s.Info("a").Epoch; now != epoch {
 			t.Errorf("epoch %d after an orderly end, want %d as before", now, epoch)
 		}
-		history := s.history("a")
+		history := s.History("a")
 		var open []publication
 		var refused []string
 		for _, p := range sent {
@@ -97,7 +89,7 @@ func TestStopUnderLoad(t *testing.T) {
 			}
 		}
 		retry(t, s, book, open, history)
-		book.check(s.history("a"), 1000)
+		book.check(s.History("a"), 1000)
 	}
 }
 
@@ -109,7 +101,7 @@ func TestSilentConnectionsDoNotHoldUp(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			conn, err := tcp(s.addr)()
+			conn, err := tcp(s.Public)()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -117,9 +109,9 @@ func TestSilentConnectionsDoNotHoldUp(t *testing.T) {
 			if _, err := io.WriteString(conn, said); err != nil {
 				t.Fatal(err)
 			}
-			wait.Until(t, "the connection was accepted", func() bool { return s.metric("parlor_http_connections") == 1 })
+			s.WaitForMetric("the connection was accepted", "parlor_http_connections", 1)
 			begin := time.Now()
-			s.terminate()
+			s.End()
 			// The timeout for the head of a request is 5 s.
 			if took := time.Since(begin); took > 3*time.Second {
 				t.Errorf("the server ended after %v, want at most 3 s", took)
@@ -141,36 +133,38 @@ func TestLogReaderIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := launch(t, server{data: t.TempDir(), log: log})
-	st := s.open("/connect?room=a")
-	sent := s.publish("a", `{}`)
-	sent.want(t, st.message())
+	s := newNode(t)
+	s.Log = log
+	s.Run()
+	st := s.Open("/connect?room=a")
+	sent := s.Publish("a", `{}`)
+	st.Want(sent)
 	_ = read.Close()
-	s.End(os.Interrupt)
-	st.rest()
+	s.Process.End(os.Interrupt)
+	st.Rest()
 }
 
 // TestNothingHappened restarts the server while a room has no messages. A client that reconnects
 // must get a bookmark, which says that it has missed nothing.
 func TestNothingHappened(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(*server){"kill": func(s *server) { s.Kill() }, "stop": (*server).terminate} {
+	for name, end := range map[string]func(*nodetest.Node){"kill": (*nodetest.Node).Kill, "stop": (*nodetest.Node).End} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t)
-			st := s.open("/connect?room=a")
-			st.next()
-			id := st.next().ID
+			st := s.Open("/connect?room=a")
+			st.Event()
+			id := st.Event().ID
 			end(s)
-			s = s.again()
-			st = s.open("/connect?room=a", resumeAt(id))
-			st.next()
-			if e := st.next(); e.Data != nil {
+			s.Run()
+			st = s.Open("/connect?room=a", nodetest.LastEventID(id))
+			st.Event()
+			if e := st.Event(); e.Data != nil {
 				t.Fatalf("come back with %s: got %s %s, want a bookmark", id, e.Name, e.Data)
 			}
-			r := s.publish("a", `{}`)
-			r.want(t, st.message())
-			r.want(t, s.open("/connect?room=a", resumeAt(id)).message())
+			r := s.Publish("a", `{}`)
+			st.Want(r)
+			s.Open("/connect?room=a", nodetest.LastEventID(id)).Want(r)
 		})
 	}
 }

@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // until reads until a bookmark shows that the stream has received the newest message of every room.
-func (c *chains) until(st *stream, newest map[string]receipt) {
-	st.t.Helper()
+func (c *chains) until(st *nodetest.Stream, newest map[string]nodetest.Receipt) {
+	st.T.Helper()
 	for deadline := time.Now().Add(wait.Timeout); ; {
-		e, err := st.readBefore(deadline)
+		e, err := st.Next(deadline)
 		if err == nil {
 			err = c.take(e)
 		}
 		if err != nil {
-			st.t.Fatal(err)
+			st.T.Fatal(err)
 		}
 		there := e.Data == nil
 		for room, r := range newest {
@@ -35,17 +36,17 @@ func (c *chains) until(st *stream, newest map[string]receipt) {
 func TestManyRooms(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	newest := make(map[string]receipt)
+	newest := make(map[string]nodetest.Receipt)
 	sent := make(map[string]string)
 	publish := func(room string, count int) {
 		for range count {
-			r := s.publish(room, `{"to":"`+room+`"}`)
+			r := s.Publish(room, `{"to":"`+room+`"}`)
 			newest[room], sent[room+r.ID] = r, string(r.Data)
 		}
 	}
 	publish("a", 3)
 	c := newChains("c", "a", "b")
-	st := s.open(c.path())
+	st := s.Open(c.path())
 	c.until(st, newest)
 	for range 3 {
 		publish("a", 2)
@@ -53,13 +54,13 @@ func TestManyRooms(t *testing.T) {
 		publish("c", 1)
 	}
 	c.until(st, newest)
-	for _, end := range []func(*server){func(s *server) { s.Kill() }, (*server).terminate} {
-		id := st.parser.LastEventID()
+	for _, end := range []func(*nodetest.Node){(*nodetest.Node).Kill, (*nodetest.Node).End} {
+		id := st.Parser.LastEventID()
 		end(s)
-		s = s.again()
+		s.Run()
 		publish("a", 2)
 		publish("c", 10)
-		st = s.open(c.path(), resumeAt(id))
+		st = s.Open(c.path(), nodetest.LastEventID(id))
 		c.until(st, newest)
 		publish("b", 1)
 		c.until(st, newest)
@@ -72,10 +73,10 @@ func TestManyRooms(t *testing.T) {
 	if !maps.Equal(c.data, sent) {
 		t.Errorf("got the messages %v\nwant %v", c.data, sent)
 	}
-	id := st.parser.LastEventID()
+	id := st.Parser.LastEventID()
 	publish("c", 12)
 	publish("a", 1)
-	st = s.open(c.path(), resumeAt(id))
+	st = s.Open(c.path(), nodetest.LastEventID(id))
 	c.until(st, newest)
 	if c.of["c"].Lost != 2 || c.of["a"].Gaps+c.of["b"].Gaps > 0 {
 		t.Errorf("after 12 messages in room c: %+v %+v %+v, want 2 lost of c alone", *c.of["a"], *c.of["b"], *c.of["c"])
@@ -88,14 +89,14 @@ func TestSlowReaderOfManyRooms(t *testing.T) {
 	t.Parallel()
 	s := start(t, append(smallQueue, "--slow", "gap")...)
 	c, all := newChains("b", "a"), newChains("b", "a")
-	slow := openBy(t, smallWindow(s.addr), c.path())
-	good := s.open(c.path())
+	slow := s.OpenSlow(c.path())
+	good := s.Open(c.path())
 	body := `{"pad":"` + strings.Repeat("x", 1000) + `"}`
-	newest := make(map[string]receipt)
+	newest := make(map[string]nodetest.Receipt)
 	for range 16 {
 		for range 24 {
-			newest["a"] = s.publish("a", body)
-			newest["b"] = s.publish("b", body)
+			newest["a"] = s.Publish("a", body)
+			newest["b"] = s.Publish("b", body)
 		}
 		all.until(good, newest)
 	}
@@ -105,11 +106,11 @@ func TestSlowReaderOfManyRooms(t *testing.T) {
 			t.Errorf("room %s: %+v, and of the reader that kept up %+v, want gaps of the first alone", room, of, all.of[room])
 		}
 	}
-	id := slow.parser.LastEventID()
-	slow.close()
-	newest["b"] = s.publish("b", body)
+	id := slow.Parser.LastEventID()
+	slow.Close()
+	newest["b"] = s.Publish("b", body)
 	gaps := c.of["a"].Gaps + c.of["b"].Gaps
-	c.until(s.open(c.path(), resumeAt(id)), newest)
+	c.until(s.Open(c.path(), nodetest.LastEventID(id)), newest)
 	if c.of["a"].Gaps+c.of["b"].Gaps != gaps {
 		t.Error("come back at once: got a gap, want none")
 	}

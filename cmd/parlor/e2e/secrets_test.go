@@ -2,10 +2,12 @@ package e2e_test
 
 import (
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cmd/proctest"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // canary stands for any secret text.
@@ -39,25 +41,26 @@ var indiscreet = []string{
 func TestSecretsStayOut(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"text", "json"} {
-		for name, start := range map[string]func(*testing.T, ...string) *server{"plain": start, "TLS": startTLS} {
+		for name, start := range map[string]func(*testing.T, ...string) *nodetest.Node{"plain": start, "TLS": startTLS} {
 			t.Run(format+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				s := start(t, "--log-level", "debug", "--log-format", format, "--slow", "gap", "--queue-messages", "1", "--idle", "50ms")
 				for _, text := range indiscreet {
 					send(t, s, strings.ReplaceAll(text, "CANARY", canary))
 				}
-				slow := openBy(t, s.dialStalling(), "/connect?room="+canary)
+				slow := s.OpenSlow("/connect?room=" + canary)
 				for range 100 {
-					s.publish(canary, `{"data":"`+strings.Repeat(canary, 100)+`"}`)
+					s.Publish(canary, `{"data":"`+strings.Repeat(canary, 100)+`"}`)
 				}
-				slow.close()
+				slow.Close()
 				checkDiscretion(t, s)
 				s.Kill()
-				again := s.again()
-				again.open("/connect?room="+canary, resumeAt(canary)).message()
-				checkDiscretion(t, again)
-				again.terminate()
-				for _, p := range []*server{s, again} {
+				killed := s.Process
+				s.Run()
+				s.Open("/connect?room="+canary, nodetest.LastEventID(canary)).Message()
+				checkDiscretion(t, s)
+				s.End()
+				for _, p := range []*proctest.Process{killed, s.Process} {
 					if said := p.Said(); strings.Contains(said, canary) || !strings.Contains(said, "serving") {
 						t.Errorf("the process wrote as follows, want it without %s:\n%s", canary, said)
 					}
@@ -69,11 +72,11 @@ func TestSecretsStayOut(t *testing.T) {
 
 // send sends bytes to the server and reads a part of the answer. If the server uses TLS, send does
 // the same without TLS, too.
-func send(t *testing.T, s *server, text string) {
+func send(t *testing.T, s *nodetest.Node, text string) {
 	t.Helper()
-	dials := []dialer{s.dial()}
-	if s.tls != nil {
-		dials = append(dials, tcp(s.addr))
+	dials := []dialer{s.Dial}
+	if s.TLS != nil {
+		dials = append(dials, tcp(s.Public))
 	}
 	for _, dial := range dials {
 		conn, err := dial()
@@ -89,17 +92,11 @@ func send(t *testing.T, s *server, text string) {
 }
 
 // checkDiscretion checks that the admin address does not show the canary.
-func checkDiscretion(t *testing.T, s *server) {
+func checkDiscretion(t *testing.T, s *nodetest.Node) {
 	t.Helper()
 	for _, path := range []string{"/metrics", "/health", "/debug/pprof/cmdline", "/debug/pprof/goroutine?debug=2"} {
-		resp, err := http.Get("http://" + s.admin + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err != nil || resp.StatusCode != http.StatusOK || strings.Contains(string(body), canary) {
-			t.Errorf("get %s: got %d, %v, want 200 without %s: %s", path, resp.StatusCode, err, canary, body)
+		if page := s.AdminPage(path); strings.Contains(page, canary) {
+			t.Errorf("GET %s: got %s, want it without %s", path, page, canary)
 		}
 	}
 }

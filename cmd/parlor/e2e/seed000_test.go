@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestStreamBegins checks the head and the first events of a stream byte for byte.
@@ -21,16 +23,16 @@ func TestStreamBegins(t *testing.T) {
 		{"/connect", `^retry: (\d{4})\ndata: Connected to SSE stream\n\nid: \d{13,}-0\n\n$`},
 		{"/events", `^retry: (\d{4})\n:Connected to SSE stream\nid: \d{13,}-0\n\n$`},
 	} {
-		st := s.open(tc.target)
-		if got := strings.Join(st.head, "|"); got != head {
+		st := s.Open(tc.target)
+		if got := strings.Join(st.Head, "|"); got != head {
 			t.Errorf("%s: head %s\nwant %s", tc.target, got, head)
 		}
-		for st.next().ID == "" { // until the bookmark
+		for st.Event().ID == "" { // until the bookmark
 			continue
 		}
-		begins := regexp.MustCompile(tc.begins).FindStringSubmatch(st.raw())
+		begins := regexp.MustCompile(tc.begins).FindStringSubmatch(st.Raw())
 		if begins == nil {
-			t.Fatalf("%s begins with %q, want %s", tc.target, st.raw(), tc.begins)
+			t.Fatalf("%s begins with %q, want %s", tc.target, st.Raw(), tc.begins)
 		}
 		if retry, _ := strconv.Atoi(begins[1]); retry < 1000 || retry > 5000 {
 			t.Errorf("%s: retry %d, want 1000 to 5000", tc.target, retry)
@@ -53,13 +55,13 @@ type updateData struct {
 func TestUpdates(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	first, second, plain := s.open("/connect"), s.open("/connect?room=global"), s.open("/events?room=global")
-	other := s.open("/connect?room=other")
+	first, second, plain := s.Open("/connect"), s.Open("/connect?room=global"), s.Open("/events?room=global")
+	other := s.Open("/connect?room=other")
 	opened := time.Now()
 	form := regexp.MustCompile(`^\{"timestamp":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z","connectionCount":\d+,"durableObjectId":"[0-9a-f]{64}"\}$`)
-	check := func(st *stream, connections int) time.Time {
+	check := func(st *nodetest.Stream, connections int) time.Time {
 		t.Helper()
-		e := st.update()
+		e := st.Update()
 		var u updateData
 		if err := json.Unmarshal(e.Data, &u); err != nil || !form.Match(e.Data) || e.ID != "" {
 			t.Fatalf("update %q %s, %v, want %v without an id", e.ID, e.Data, err, form)
@@ -79,14 +81,14 @@ func TestUpdates(t *testing.T) {
 	at := check(first, 3)
 	check(second, 3)
 	check(other, 1)
-	second.close()
+	second.Close()
 	again := check(first, 2)
 	if pause := again.Sub(at); pause < 2900*time.Millisecond {
 		t.Errorf("updates came %v apart, want 3 s", pause)
 	}
 	t.Logf("first update seen after %v, the second %v later", time.Since(opened)-again.Sub(at), again.Sub(at))
-	r := s.publish("global", `{"n":1}`)
-	if e := plain.message(); string(e.Data) != string(r.Data) || e.ID != r.ID || e.Name != "" {
+	r := s.Publish("global", `{"n":1}`)
+	if e := plain.Message(); string(e.Data) != string(r.Data) || e.ID != r.ID || e.Name != "" {
 		t.Errorf("/events sent %q %s %s, want %s %s without a name", e.Name, e.ID, e.Data, r.ID, r.Data)
 	}
 }
@@ -96,28 +98,28 @@ func TestUpdates(t *testing.T) {
 func TestReplay(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	sent := s.publishN("a", 1, 13)
-	for target, want := range map[string][]receipt{
+	sent := s.PublishNumbers("a", 1, 13)
+	for target, want := range map[string][]nodetest.Receipt{
 		"/connect?room=a":          sent[3:],
 		"/connect?room=a&replay=4": sent[9:],
 		"/connect?room=a&replay=0": nil,
 		"/events?room=a":           sent[3:],
 	} {
-		st := s.open(target)
+		st := s.Open(target)
 		for _, r := range want {
-			e := st.message()
+			e := st.Message()
 			if strings.HasPrefix(target, "/events") && e.Name == "" {
 				e.Name = "broadcast"
 			}
-			r.want(t, e)
+			wantMessage(t, e, r)
 		}
 		if want == nil {
-			if st.next(); st.next().ID != sent[12].ID {
-				t.Errorf("%s begins with %q, want a bookmark at the newest message", target, st.raw())
+			if st.Event(); st.Event().ID != sent[12].ID {
+				t.Errorf("%s begins with %q, want a bookmark at the newest message", target, st.Raw())
 			}
 		}
 	}
-	live := s.open("/connect?room=a&replay=0")
-	live.next()
-	s.publish("a", `{"n":14}`).want(t, live.message())
+	live := s.Open("/connect?room=a&replay=0")
+	live.Event()
+	live.Want(s.Publish("a", `{"n":14}`))
 }

@@ -8,30 +8,31 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka/kafkatest"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// sink returns the state of a sink from GET /ready.
-func (s *server) sink(name string) actors.SinkInfo {
-	s.t.Helper()
+// sinkInfo returns the state of a sink from GET /ready.
+func sinkInfo(s *nodetest.Node, name string) actors.SinkInfo {
+	s.T.Helper()
 	var ready struct {
 		Status string
 		Sinks  []actors.SinkInfo
 	}
-	s.get("/ready", &ready)
+	s.GetWithRetry("/ready", &ready)
 	for _, info := range ready.Sinks {
 		if info.Name == name && ready.Status == "ready" {
 			return info
 		}
 	}
-	s.t.Fatalf("/ready shows no sink %s: %+v", name, ready)
+	s.T.Fatalf("/ready shows no sink %s: %+v", name, ready)
 	return actors.SinkInfo{}
 }
 
-// waits waits until exactly that many records wait for a sink.
-func (s *server) waits(sink string, records int64) {
-	s.t.Helper()
-	wait.Eventually(s.t, fmt.Sprintf("%d records wait for %s", records, sink), func() error {
-		if now := s.sink(sink).Waiting; now != records {
+// waitForBacklog waits until exactly that many records wait for a sink.
+func waitForBacklog(s *nodetest.Node, sink string, records int64) {
+	s.T.Helper()
+	wait.Eventually(s.T, fmt.Sprintf("%d records wait for %s", records, sink), func() error {
+		if now := sinkInfo(s, sink).Waiting; now != records {
 			return fmt.Errorf("%d do", now)
 		}
 		return nil
@@ -47,25 +48,25 @@ func TestSinkShows(t *testing.T) {
 	allow := kafkatest.RefuseProduced(b.cluster)
 	s := start(t, b.produced("--history", "10", "--sink-bytes", "1MiB")...)
 	const n, size = 60, 40_000
-	var last receipt
+	var last nodetest.Receipt
 	for i := range n {
-		last = s.publish("a", fmt.Sprintf(`{"n":%d,"pad":%q}`, i, strings.Repeat("x", size)))
+		last = s.Publish("a", fmt.Sprintf(`{"n":%d,"pad":%q}`, i, strings.Repeat("x", size)))
 	}
-	wait.Until(t, "rooms fail", func() bool { return s.sink("messages").Failing > 0 })
-	info := s.sink("messages")
+	wait.Until(t, "rooms fail", func() bool { return sinkInfo(s, "messages").Failing > 0 })
+	info := sinkInfo(s, "messages")
 	if info.Dropped == 0 || info.Waiting == 0 || info.Waiting+info.Dropped != n || info.Bytes > 1<<20 {
 		t.Errorf("got %+v, want %d waiting or dropped, and both, within 1 MiB", info, n)
 	}
 	shown := func() actors.SinkInfo {
-		value := func(metric string) int64 { return int64(s.metric("parlor_sinks_" + metric + `{sink="messages"}`)) }
+		value := func(metric string) int64 { return int64(s.Metric("parlor_sinks_" + metric + `{sink="messages"}`)) }
 		return actors.SinkInfo{
 			Name: "messages", Waiting: value("waiting"), Bytes: value("waiting_bytes"), Failing: value("failing_rooms"), Dropped: value("dropped_total"),
 		}
 	}
-	wait.Until(t, "/metrics shows what /ready shows", func() bool { return shown() == s.sink("messages") })
+	wait.Until(t, "/metrics shows what /ready shows", func() bool { return shown() == sinkInfo(s, "messages") })
 	allow()
-	s.waits("messages", 0)
-	if left := s.sink("messages"); left.Bytes != 0 || left.Failing != 0 || left.Dropped != info.Dropped {
+	waitForBacklog(s, "messages", 0)
+	if left := sinkInfo(s, "messages"); left.Bytes != 0 || left.Failing != 0 || left.Dropped != info.Dropped {
 		t.Errorf("when all is delivered: got %+v, want nothing left, and dropped as in %+v", left, info)
 	}
 	out := b.read("out")
@@ -86,15 +87,15 @@ func TestSmallerHistory(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, "out")
 	s := start(t, b.produced("--history", "100")...)
-	sent := s.publishN("a", 1, 60)
+	sent := s.PublishNumbers("a", 1, 60)
 	s.Kill()
-	s.flags = append(s.flags, "--history", "10")
-	s = s.again()
-	if kept := s.history("a"); len(kept) != 10 {
+	s.Flags = append(s.Flags, "--history", "10")
+	s.Run()
+	if kept := s.History("a"); len(kept) != 10 {
 		t.Errorf("%d messages are kept, want 10", len(kept))
 	}
 	s.Kill() // the messages must be on disk by now
-	s = s.again()
+	s.Run()
 	b.start()
 	out := b.read("out")
 	out.until(map[string]string{"a": sent[59].ID})
@@ -102,5 +103,5 @@ func TestSmallerHistory(t *testing.T) {
 	if n := len(out.of("a").seqs); n != 60 {
 		t.Errorf("%d messages came, want 60", n)
 	}
-	s.waits("messages", 0)
+	waitForBacklog(s, "messages", 0)
 }

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // TestLargestMessage checks that a bufio.Scanner, which many Go clients use, can read the largest
@@ -19,7 +21,7 @@ func TestLargestMessage(t *testing.T) {
 	s := start(t)
 	streams := map[string]*http.Response{}
 	for _, format := range []string{"named", "plain", "tagged"} {
-		answer, err := s.client.Get(s.url("/connect?room=" + room + "&format=" + format))
+		answer, err := s.HTTP.Get(s.URL("/connect?room=" + room + "&format=" + format))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,11 +29,11 @@ func TestLargestMessage(t *testing.T) {
 		streams[format] = answer
 	}
 	query := "room=" + room + "&event=" + event
-	var refused *refusal
-	if _, err := s.post(query, "", strings.Replace(largest, "x", "xx", 1)); !errors.As(err, &refused) || refused.Code != "message_too_large" {
+	var refused *nodetest.Refusal
+	if _, err := s.TryPublish(query, "", strings.Replace(largest, "x", "xx", 1)); !errors.As(err, &refused) || refused.Code != "message_too_large" {
 		t.Errorf("%d bytes: %v, want message_too_large", most+1, err)
 	}
-	if _, err := s.post(query, "", largest); err != nil {
+	if _, err := s.TryPublish(query, "", largest); err != nil {
 		t.Fatalf("publish %d bytes: got %v, want it to be accepted", most, err)
 	}
 	for format, st := range streams {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // The queue of a stream holds two batches. A reader that keeps up is never more than one batch
@@ -22,18 +23,18 @@ const batchSize = 64
 
 // watcher is a reader that keeps up. It checks the order of the messages.
 type watcher struct {
-	stream *stream
+	stream *nodetest.Stream
 	seen   atomic.Uint64 // seq
 	err    error         // set before ended is closed
 	ended  chan struct{}
 }
 
 // watch opens streams in room a with readers that keep up.
-func watch(s *server, count int) []*watcher {
-	s.t.Helper()
+func watch(s *nodetest.Node, count int) []*watcher {
+	s.T.Helper()
 	var all []*watcher
 	for range count {
-		w := &watcher{stream: s.open("/connect?room=a"), ended: make(chan struct{})}
+		w := &watcher{stream: s.Open("/connect?room=a"), ended: make(chan struct{})}
 		all = append(all, w)
 		go w.run()
 	}
@@ -44,7 +45,7 @@ func (w *watcher) run() {
 	defer close(w.ended)
 	c := nodes.Order{Known: true}
 	for {
-		e, err := w.stream.readMessage()
+		e, err := w.stream.TryMessage()
 		if err != nil {
 			w.err = err
 			return
@@ -62,19 +63,19 @@ func (w *watcher) run() {
 
 // flood publishes batches of 1 KiB messages to room a until enough returns true. Before each batch
 // it waits until all watchers have received the last one.
-func flood(s *server, watchers []*watcher, enough func() bool) {
-	s.t.Helper()
+func flood(s *nodetest.Node, watchers []*watcher, enough func() bool) {
+	s.T.Helper()
 	body := `{"pad":"` + strings.Repeat("x", 1000) + `"}`
 	for begin := time.Now(); !enough(); {
 		if time.Since(begin) > wait.Timeout {
-			s.t.Fatalf("flood the slow reader: want it to be seen within %v", wait.Timeout)
+			s.T.Fatalf("flood the slow reader: want it to be seen within %v", wait.Timeout)
 		}
 		newest := batch(s, body)
-		wait.Until(s.t, "readers that keep up have everything", func() bool {
+		wait.Until(s.T, "readers that keep up have everything", func() bool {
 			for _, w := range watchers {
 				select {
 				case <-w.ended:
-					s.t.Fatalf("a reader that keeps up ended with %v, want it to go on", w.err)
+					s.T.Fatalf("a reader that keeps up ended with %v, want it to go on", w.err)
 				default:
 				}
 				if w.seen.Load() < newest {
@@ -87,24 +88,24 @@ func flood(s *server, watchers []*watcher, enough func() bool) {
 }
 
 // batch publishes a batch from four goroutines and returns the greatest seq.
-func batch(s *server, body string) (newest uint64) {
-	s.t.Helper()
+func batch(s *nodetest.Node, body string) (newest uint64) {
+	s.T.Helper()
 	var workers sync.WaitGroup
-	var receipts [batchSize]receipt
+	var receipts [batchSize]nodetest.Receipt
 	var errs [batchSize]error
 	for w := range 4 {
 		workers.Go(func() {
 			for i := w; i < batchSize; i += 4 {
-				receipts[i], errs[i] = s.post("room=a", "", body)
+				receipts[i], errs[i] = s.TryPublish("room=a", "", body)
 			}
 		})
 	}
 	workers.Wait()
 	if err := errors.Join(errs[:]...); err != nil {
-		s.t.Fatalf("publish: %v", err)
+		s.T.Fatalf("publish: %v", err)
 	}
 	for _, r := range receipts {
-		newest = max(newest, position(s.t, r.ID).Seq)
+		newest = max(newest, position(s.T, r.ID).Seq)
 	}
 	return newest
 }
@@ -118,19 +119,19 @@ func batches(n int) func() bool {
 // readers are not affected. When it reconnects, it must learn what it has missed.
 func TestStalledReaderIsCut(t *testing.T) {
 	t.Parallel()
-	for name, start := range map[string]func(*testing.T, ...string) *server{"plain": start, "TLS": startTLS} {
+	for name, start := range map[string]func(*testing.T, ...string) *nodetest.Node{"plain": start, "TLS": startTLS} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, smallQueue...)
 			watchers := watch(s, 3)
-			stalled := openBy(t, s.dialStalling(), "/connect?room=a")
-			flood(s, watchers, func() bool { return s.metric(`parlor_streams_closed_total{reason="slow"}`) == 1 })
-			if open := s.metric("parlor_streams_open"); open != 3 {
+			stalled := s.OpenSlow("/connect?room=a")
+			flood(s, watchers, func() bool { return s.Metric(`parlor_streams_closed_total{reason="slow"}`) == 1 })
+			if open := s.Metric("parlor_streams_open"); open != 3 {
 				t.Errorf("%v streams are open, want 3", open)
 			}
 			c := nodes.Order{Known: true}
 			for {
-				e, err := stalled.readMessage()
+				e, err := stalled.TryMessage()
 				if err != nil {
 					break // the kind of error does not matter
 				}
@@ -138,14 +139,14 @@ func TestStalledReaderIsCut(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			history := s.history("a")
-			back := s.open("/connect?room=a", resumeAt(c.Last.String()))
-			oldest, gap := position(t, history[0].ID), back.gap("trimmed")
+			history := s.History("a")
+			back := s.Open("/connect?room=a", nodetest.LastEventID(c.Last.String()))
+			oldest, gap := position(t, history[0].ID), back.WantGap("trimmed")
 			if from, to := position(t, gap.From), position(t, gap.To); from.Seq != c.Last.Seq+1 || to.Seq != oldest.Seq-1 {
 				t.Errorf("got gap %+v, want exactly what is between %v and %v", gap, c.Last, oldest)
 			}
-			back.expect(history)
-			s.publish("a", `{}`).want(t, back.message())
+			back.WantHistory(history)
+			back.Want(s.Publish("a", `{}`))
 		})
 	}
 }
@@ -154,37 +155,37 @@ func TestStalledReaderIsCut(t *testing.T) {
 // misses.
 func TestSlowReaderSkips(t *testing.T) {
 	t.Parallel()
-	for name, start := range map[string]func(*testing.T, ...string) *server{"plain": start, "TLS": startTLS} {
+	for name, start := range map[string]func(*testing.T, ...string) *nodetest.Node{"plain": start, "TLS": startTLS} {
 		for _, policy := range []string{"gap", "latest"} {
 			t.Run(name+"/"+policy, func(t *testing.T) {
 				t.Parallel()
 				s := start(t, append(smallQueue, "--slow", policy)...)
 				watchers := watch(s, 2)
-				slow := openBy(t, s.dialStalling(), "/connect?room=a")
+				slow := s.OpenSlow("/connect?room=a")
 				flood(s, watchers, batches(8))
 				// Now it reads, but more slowly than new messages arrive.
 				c := nodes.Order{Known: true}
 				more := batches(8)
 				flood(s, watchers, func() bool {
 					for range batchSize / 8 {
-						if err := c.Take(slow.message()); err != nil {
+						if err := c.Take(slow.Message()); err != nil {
 							t.Fatal(err)
 						}
 					}
 					return more()
 				})
-				last := s.publish("a", `{"n":"last"}`)
+				last := s.Publish("a", `{"n":"last"}`)
 				for c.Last.String() != last.ID {
-					if err := c.Take(slow.message()); err != nil {
+					if err := c.Take(slow.Message()); err != nil {
 						t.Fatal(err)
 					}
 				}
-				skips := s.metric(fmt.Sprintf("parlor_streams_skips_total{policy=%q}", policy))
+				skips := s.Metric(fmt.Sprintf("parlor_streams_skips_total{policy=%q}", policy))
 				if c.Gaps == 0 || skips < float64(c.Gaps) {
 					t.Errorf("%d gaps, %v skips, want some, and no more gaps than skips", c.Gaps, skips)
 				}
 				t.Logf("%d messages, %d lost in %d gaps", c.Last.Seq, c.Lost, c.Gaps)
-				if closed := s.metric(`parlor_streams_closed_total{reason="slow"}`); closed != 0 {
+				if closed := s.Metric(`parlor_streams_closed_total{reason="slow"}`); closed != 0 {
 					t.Errorf("%v streams were cut, want none", closed)
 				}
 			})
@@ -198,21 +199,19 @@ func TestSilentReaderIsCut(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	watchers := watch(s, 1)
-	stalled := openBy(t, smallWindow(s.addr), "/connect?room=a")
-	flood(s, watchers, func() bool { return s.metric("parlor_streams_parked") == 1 })
+	stalled := s.OpenSlow("/connect?room=a")
+	flood(s, watchers, func() bool { return s.Metric("parlor_streams_parked") == 1 })
 	begin := time.Now()
-	wait.Until(t, "the stalled stream is cut", func() bool {
-		return s.metric(`parlor_streams_closed_total{reason="stalled"}`) == 1
-	})
+	s.WaitForMetric("the stalled stream is cut", `parlor_streams_closed_total{reason="stalled"}`, 1)
 	t.Logf("cut after %v", time.Since(begin))
 	for {
-		if _, err := stalled.readMessage(); err != nil {
+		if _, err := stalled.TryMessage(); err != nil {
 			if errors.Is(err, io.EOF) {
 				t.Error("the stream ended for good, want it to be broken off")
 			}
 			break
 		}
 	}
-	r := s.publish("a", `{}`)
+	r := s.Publish("a", `{}`)
 	wait.Until(t, "the other reader goes on", func() bool { return watchers[0].seen.Load() == position(t, r.ID).Seq })
 }

@@ -15,10 +15,10 @@ import (
 func TestTail(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	first := s.publishN("a", 1, 3)
-	s.publishN("b", 1, 1)
+	first := s.PublishNumbers("a", 1, 3)
+	s.PublishNumbers("b", 1, 1)
 	tail := func(count int, rooms ...string) *proctest.Process {
-		args := append([]string{"tail", "--server", s.url(""), "--count", fmt.Sprint(count)}, rooms...)
+		args := append([]string{"tail", "--server", s.URL(""), "--count", fmt.Sprint(count)}, rooms...)
 		return parlor(t, args...)
 	}
 	one, two := tail(20, "a"), tail(28, "b", "a")
@@ -28,21 +28,21 @@ func TestTail(t *testing.T) {
 	}
 	seen(one, 3)
 	seen(two, 4)
-	sent := append(first, s.publishN("a", 4, 8)...)
-	s.publishN("b", 2, 4)
+	sent := append(first, s.PublishNumbers("a", 4, 8)...)
+	s.PublishNumbers("b", 2, 4)
 	seen(one, 8)
 	seen(two, 12)
 
 	s.Kill()
-	s = s.againHere()
-	sent = append(sent, s.publishN("a", 9, 14)...)
-	s.publishN("b", 5, 6)
+	s.Run()
+	sent = append(sent, s.PublishNumbers("a", 9, 14)...)
+	s.PublishNumbers("b", 5, 6)
 	seen(one, 14)
 	seen(two, 20)
-	s.terminate()
-	s = s.againHere()
-	sent = append(sent, s.publishN("a", 15, 20)...)
-	s.publishN("b", 7, 8)
+	s.End()
+	s.Run()
+	sent = append(sent, s.PublishNumbers("a", 15, 20)...)
+	s.PublishNumbers("b", 7, 8)
 
 	for _, p := range []*proctest.Process{one, two} {
 		if code := p.Wait().ExitCode(); code != 0 {

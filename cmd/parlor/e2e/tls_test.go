@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // certificate writes a self-signed certificate for 127.0.0.1 and its key, and
@@ -55,11 +56,14 @@ func certificate(t *testing.T) (certFile, keyFile string, trust *tls.Config) {
 }
 
 // startTLS starts a server with HTTPS.
-func startTLS(t *testing.T, flags ...string) *server {
+func startTLS(t *testing.T, flags ...string) *nodetest.Node {
 	t.Helper()
 	certFile, keyFile, trust := certificate(t)
 	flags = append(flags, "--tls-cert", certFile, "--tls-key", keyFile)
-	return launch(t, server{data: t.TempDir(), flags: flags, tls: trust})
+	s := newNode(t, flags...)
+	s.UseTLS(trust)
+	s.Run()
+	return s
 }
 
 // TestTLS checks that streams and publishes work over TLS as they do without it, also when the
@@ -67,26 +71,24 @@ func startTLS(t *testing.T, flags ...string) *server {
 func TestTLS(t *testing.T) {
 	t.Parallel()
 	s := startTLS(t)
-	st := s.open("/connect?room=a")
+	st := s.Open("/connect?room=a")
 	want := "Content-Type: text/event-stream;charset=utf-8|Cache-Control: no-cache, no-transform, no-store, private|Connection: keep-alive|" +
 		"X-Accel-Buffering: no|Access-Control-Allow-Origin: *|Keep-Alive: timeout=0|Transfer-Encoding: chunked"
-	if got := strings.Join(st.head[1:], "|"); got != want {
+	if got := strings.Join(st.Head[1:], "|"); got != want {
 		t.Errorf("the head is %s, want %s", got, want)
 	}
-	sent := s.publishN("a", 1, 50)
-	for _, r := range sent {
-		r.want(t, st.message())
-	}
-	big := s.publish("a", `{"n":"`+strings.Repeat("x", 60_000)+`"}`)
-	big.want(t, st.message())
+	sent := s.PublishNumbers("a", 1, 50)
+	st.Want(sent...)
+	big := s.Publish("a", `{"n":"`+strings.Repeat("x", 60_000)+`"}`)
+	st.Want(big)
 
-	old := s.tls.Clone()
+	old := s.TLS.Clone()
 	old.MaxVersion = tls.VersionTLS11
-	if conn, err := tls.Dial("tcp", s.addr, old); err == nil {
+	if conn, err := tls.Dial("tcp", s.Public, old); err == nil {
 		t.Error("connect by TLS 1.1: got a connection, want none")
 		_ = conn.Close()
 	}
-	plain, err := tcp(s.addr)()
+	plain, err := tcp(s.Public)()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,12 +99,12 @@ func TestTLS(t *testing.T) {
 		t.Errorf("plain HTTP got %q, want no 200", answer)
 	}
 
-	s.terminate()
-	if rest := st.rest(); len(rest) != 0 {
+	s.End()
+	if rest := st.Rest(); len(rest) != 0 {
 		t.Errorf("the stream ended with %v, want nothing", rest)
 	}
-	s = s.again()
-	back := s.open("/connect?room=a", resumeAt(sent[48].ID))
-	sent[49].want(t, back.message())
-	big.want(t, back.message())
+	s.Run()
+	back := s.Open("/connect?room=a", nodetest.LastEventID(sent[48].ID))
+	back.Want(sent[49])
+	back.Want(big)
 }

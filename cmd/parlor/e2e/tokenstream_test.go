@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // short is the lifetime of the token in the test. Replacing the owner of a room takes only a
@@ -19,40 +20,40 @@ const short = 15 * time.Second
 func TestTokenStream(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	f := is.startFleet(3)
-	owner := f.nodes[0]
-	room := f.roomOf(owner)
-	front := f.nodes[1]
-	front.publish("secret", `{}`)
+	c := is.startCluster(3)
+	owner := c.Nodes[0]
+	room := c.RoomOf(owner)
+	front := c.Nodes[1]
+	front.Publish("secret", `{}`)
 
 	exp := time.Now().Add(short).Truncate(time.Second)
 	token := is.grant(rights{"subscribe": []string{room}}, claims{"sub": "ann", "exp": exp.Unix()})
-	streams := []*stream{
-		front.open("/connect?room="+room+"&token="+token, "Accept: text/event-stream"),
-		f.nodes[2].open("/connect?room="+room, bearing(token)),
+	streams := []*nodetest.Stream{
+		front.Open("/connect?room="+room+"&token="+token, "Accept: text/event-stream"),
+		c.Nodes[2].Open("/connect?room="+room, nodetest.Bearer(token)),
 	}
-	sent := front.publishN(room, 1, 20)
-	f.crash(owner)
-	sent = append(sent, front.publishN(room, 21, 40)...)
+	sent := front.PublishNumbers(room, 1, 20)
+	owner.Kill()
+	sent = append(sent, front.PublishNumbers(room, 21, 40)...)
 	for i, st := range streams {
 		checkTokenStream(t, st, sent, exp)
 		if late := time.Since(exp); late < 0 {
 			t.Errorf("stream %d ended %v before its token, want it to last as long", i, -late)
 		}
 	}
-	a := front.ask(request("/connect?room=" + room + "&token=" + token))
-	if a.status != 401 || a.code() != "token_expired" {
-		t.Errorf("after the end of the token: got %d %s, want 401 token_expired", a.status, a.body)
+	a := askRaw(front, request("/connect?room="+room+"&token="+token))
+	if a.Status != 401 || a.Code() != "token_expired" {
+		t.Errorf("after the end of the token: got %d %s, want 401 token_expired", a.Status, a.Body)
 	}
 
 	narrow := is.grant(rights{"subscribe": []string{room}}, nil)
 	for _, method := range []string{"/connect?room=%s", "/events?room=%s", "/rooms/%s", "/rooms/%s/history", "/rooms/%s/fetch/x"} {
-		there := front.ask(request(fmt.Sprintf(method, "secret"), bearing(narrow)))
-		nowhere := f.nodes[2].ask(request(fmt.Sprintf(method, "nowhere"), bearing(narrow)))
-		there.header.Del("Date") // the answers may have been sent in different seconds
-		nowhere.header.Del("Date")
-		if there.status != 403 || nowhere.status != 403 || !bytes.Equal(there.body, nowhere.body) ||
-			fmt.Sprint(there.header) != fmt.Sprint(nowhere.header) {
+		there := askRaw(front, request(fmt.Sprintf(method, "secret"), nodetest.Bearer(narrow)))
+		nowhere := askRaw(c.Nodes[2], request(fmt.Sprintf(method, "nowhere"), nodetest.Bearer(narrow)))
+		there.Header.Del("Date") // the answers may have been sent in different seconds
+		nowhere.Header.Del("Date")
+		if there.Status != 403 || nowhere.Status != 403 || !bytes.Equal(there.Body, nowhere.Body) ||
+			fmt.Sprint(there.Header) != fmt.Sprint(nowhere.Header) {
 			t.Errorf("%s: got %+v for a room and %+v for none, want the same 403", method, there, nowhere)
 		}
 	}
@@ -60,10 +61,10 @@ func TestTokenStream(t *testing.T) {
 
 // checkTokenStream reads a stream until it ends. It checks that all messages came, a notice that
 // the token will expire soon, and one that it has expired.
-func checkTokenStream(t *testing.T, st *stream, sent []receipt, exp time.Time) {
+func checkTokenStream(t *testing.T, st *nodetest.Stream, sent []nodetest.Receipt, exp time.Time) {
 	t.Helper()
 	var messages, notices []sse.Event
-	for _, e := range st.rest() {
+	for _, e := range st.Rest() {
 		if strings.HasPrefix(e.Name, "token-") {
 			notices = append(notices, e)
 			continue
@@ -74,7 +75,7 @@ func checkTokenStream(t *testing.T, st *stream, sent []receipt, exp time.Time) {
 		t.Fatalf("got %d messages, want %d", len(messages), len(sent))
 	}
 	for i, r := range sent {
-		r.want(t, messages[i])
+		wantMessage(t, messages[i], r)
 	}
 	at := exp.UTC().Format("2006-01-02T15:04:05.000Z")
 	if len(notices) != 2 || notices[0].Name != "token-expiring" || notices[1].Name != "token-expired" ||

@@ -21,6 +21,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
 // endpoint is a server that gets events from a webhook. It can be stopped and started again at the
@@ -150,19 +151,19 @@ func TestWebhook(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t)
 	e.start()
-	f := startFleet(t, 3, e.flags()...)
+	c := startCluster(t, 3, e.flags()...)
 	for range 2 {
-		var streams []*stream
+		var streams []*nodetest.Stream
 		for range 2 {
-			for _, n := range f.nodes {
-				streams = append(streams, n.open("/connect?room=a"))
+			for _, n := range c.Nodes {
+				streams = append(streams, n.Open("/connect?room=a"))
 			}
 		}
-		wait.Until(t, "all are counted", func() bool { return f.any().info("a").ConnectionCount == len(streams) })
+		c.Any().WaitForStreams("a", len(streams))
 		for _, st := range streams {
-			st.close()
+			st.Close()
 		}
-		wait.Until(t, "all have left", func() bool { return f.any().info("a").ConnectionCount == 0 })
+		c.Any().WaitForStreams("a", 0)
 	}
 	e.expect("a", "occupied", "vacated", "occupied", "vacated")
 }
@@ -173,14 +174,14 @@ func TestWebhook(t *testing.T) {
 func TestWebhookOutage(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t)
-	f := startFleet(t, 3, e.flags("--webhook-joins")...)
-	room := f.roomOf(f.nodes[1])
-	first, second := f.nodes[0].open("/connect?room="+room), f.nodes[2].open("/connect?room="+room)
-	f.nodes[1].waits("hooks", 3)
-	first.close()
-	second.close()
-	f.nodes[1].waits("hooks", 6)
-	f.crash(f.nodes[1])
+	c := startCluster(t, 3, e.flags("--webhook-joins")...)
+	room := c.RoomOf(c.Nodes[1])
+	first, second := c.Nodes[0].Open("/connect?room="+room), c.Nodes[2].Open("/connect?room="+room)
+	waitForBacklog(c.Nodes[1], "hooks", 3)
+	first.Close()
+	second.Close()
+	waitForBacklog(c.Nodes[1], "hooks", 6)
+	c.Nodes[1].Kill()
 	e.start()
 	e.expect(room, "occupied", "join", "join", "leave", "leave", "vacated")
 	var clients []string
@@ -194,15 +195,15 @@ func TestWebhookOutage(t *testing.T) {
 	}
 
 	e.stop()
-	f.start(f.nodes[1])
-	f.settled()
-	room = f.roomOf(f.nodes[0])
-	third := f.nodes[1].open("/connect?room=" + room)
-	f.nodes[0].waits("hooks", 2)
-	third.close()
-	f.nodes[0].waits("hooks", 4)
-	f.crash(f.nodes...)
+	c.Nodes[1].Run()
+	c.WaitStable()
+	room = c.RoomOf(c.Nodes[0])
+	third := c.Nodes[1].Open("/connect?room=" + room)
+	waitForBacklog(c.Nodes[0], "hooks", 2)
+	third.Close()
+	waitForBacklog(c.Nodes[0], "hooks", 4)
+	c.KillAll()
 	e.start()
-	f.start(f.nodes...)
+	c.Run(c.Nodes...)
 	e.expect(room, "occupied", "join", "leave", "vacated")
 }
