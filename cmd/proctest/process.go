@@ -102,9 +102,9 @@ func StartListening(t *testing.T, network, address string, cmd *exec.Cmd) *Proce
 	return p
 }
 
-// Says waits until the standard output of the process matches a regular
+// WaitForOutput waits until the standard output of the process matches a regular
 // expression, and returns what its first group matches.
-func (p *Process) Says(pattern string) string {
+func (p *Process) WaitForOutput(pattern string) string {
 	p.t.Helper()
 	re := regexp.MustCompile(pattern)
 	var found []string

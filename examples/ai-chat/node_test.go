@@ -58,7 +58,7 @@ func (p *nodePrograms) command(program string, args ...string) *exec.Cmd {
 func (p *nodePrograms) start(file string, n *nodetest.Node) string {
 	cmd := p.command("node", file)
 	cmd.Env = append(cmd.Env, "PARLOR="+n.URL(""), "PORT=0")
-	return proctest.Start(p.t, cmd).Says(`Open (\S+)`)
+	return proctest.Start(p.t, cmd).WaitForOutput(`Open (\S+)`)
 }
 
 // filesOfNode returns the texts of the files in the folder node. The folders in it are the work of npm.
@@ -121,9 +121,9 @@ func askWithFetch(t *testing.T, tab *chromium.Tab) (finish func()) {
 		tab.Click("#stop")
 		tab.Until(`document.querySelector("#stop").hidden`)
 		if got, again := tab.Text("#answer"), answerTo("Again"); got == again || !strings.HasPrefix(again, got) {
-			t.Errorf("the answer that was stopped is %q", got)
+			t.Errorf("the answer that was stopped is %q, want only its beginning", got)
 		}
-		tab.Calm()
+		tab.WantNoPageErrors()
 	}
 }
 

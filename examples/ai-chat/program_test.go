@@ -85,7 +85,7 @@ func inBrowser(t *testing.T, c *nodetest.Cluster, b *chromium.Browser, page stri
 	for _, part := range []string{" 60 ", " 110 ", " 160 "} {
 		second.UntilText(".answer", part)
 	}
-	first.Look("ai-chat")
+	first.CheckLayout("ai-chat")
 	whole := answerTo("Is anything <b>missing</b>?")
 	waitForAnswers(t, first, whole)
 	waitForAnswers(t, second, whole)
@@ -96,13 +96,13 @@ func inBrowser(t *testing.T, c *nodetest.Cluster, b *chromium.Browser, page stri
 	first.Until(`document.querySelectorAll(".answer").length === 2 && !document.querySelector(".stop:not([hidden])")`)
 	stopped := first.Texts(".answer")[1]
 	if again := answerTo("Again"); stopped == again || !strings.HasPrefix(again, stopped) {
-		t.Errorf("the answer that was stopped is %q", stopped)
+		t.Errorf("the answer that was stopped is %q, want only its beginning", stopped)
 	}
 	waitForAnswers(t, second, whole, stopped)
 	first.Run(nil, "location.reload();")
 	waitForAnswers(t, first, whole, stopped)
-	first.Calm("network error") // the package of Durable Streams reports that a node was killed
-	second.Calm("network error")
+	first.WantNoPageErrors("network error") // the package of Durable Streams reports that a node was killed
+	second.WantNoPageErrors("network error")
 	first.Close()
 	second.Close()
 }

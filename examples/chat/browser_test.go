@@ -62,7 +62,7 @@ func browser(t *testing.T, program string) {
 	if len(ada.Texts("#messages img")) > 0 {
 		t.Error("a message became HTML")
 	}
-	ada.Look("chat open")
+	ada.CheckLayout("chat open")
 
 	// The page shows why a message is refused, and sends the next one.
 	say(ada, " . ")
@@ -84,7 +84,7 @@ func browser(t *testing.T, program string) {
 	waitForMessages(t, ada, want...)
 	ada.Run(nil, "location.reload();")
 	waitForMessages(t, ada, want...)
-	ada.Calm()
+	ada.WantNoPageErrors()
 }
 
 // browserAway disconnects a page until messages are trimmed, and then reconnects it to a room that
@@ -104,7 +104,7 @@ func browserAway(t *testing.T, program string) {
 	n.Run()
 	ada.UntilText(".divider", "You missed 3 events")
 	waitForMessages(t, ada, "ada: 0", "bob: 1", "bob: 2", "bob: 3", "bob: 4", "bob: 5")
-	ada.Look("chat gap")
+	ada.CheckLayout("chat gap")
 
 	n.Kill()
 	n.LoseData()
@@ -114,5 +114,5 @@ func browserAway(t *testing.T, program string) {
 		t.Fatal(a, err)
 	}
 	waitForMessages(t, ada, "bob: anew")
-	ada.Calm()
+	ada.WantNoPageErrors()
 }

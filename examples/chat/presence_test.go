@@ -43,12 +43,12 @@ func threeNodes(t *testing.T, program string) {
 	for _, n := range c.Nodes {
 		waitForPeople(t, n, len(listeners), "ada", "carol", "dave")
 	}
-	crowd(t, c, listeners)
+	manyPeople(t, c, listeners)
 }
 
-// crowd lets many people join and leave at two nodes, while the third one, which owns the room, is
+// manyPeople lets many people join and leave at two nodes, while the third one, which owns the room, is
 // killed.
-func crowd(t *testing.T, c *nodetest.Cluster, listeners []*nodetest.Recording) {
+func manyPeople(t *testing.T, c *nodetest.Cluster, listeners []*nodetest.Recording) {
 	const people, rounds, stay = 12, 4, 8
 	owner := c.Owner("chat", "lobby")
 	doors := c.Others(owner)

@@ -84,7 +84,7 @@ func oneNode(t *testing.T, program string) {
 	waitForChanges(t, guest, 1, "joined ada")
 	var p Presence
 	if data := ada.Wait(1, "people")[0].Data; json.Unmarshal(data, &p) != nil || !slices.Equal(p.People, []string{"ada"}) || p.Guests != 1 {
-		t.Errorf("a new person got %s", data)
+		t.Errorf("a new person got %s, want ada and one guest", data)
 	}
 	second := enter(n, "ada")
 	second.Wait(1, "people")
@@ -94,14 +94,14 @@ func oneNode(t *testing.T, program string) {
 
 	var receipt struct{ Answer struct{ N int } }
 	if n.Post(speak, `{"from":"ada","message":" Hello "}`, &receipt); receipt.Answer.N != 1 {
-		t.Errorf("the first message is number %d", receipt.Answer.N)
+		t.Errorf("the first message is number %d, want 1", receipt.Answer.N)
 	}
 	var message Message
 	if data := guest.Wait(1, "said")[0].Data; json.Unmarshal(data, &message) != nil || message.N != 1 || message.From != "ada" || message.Text != "Hello" {
-		t.Errorf("clients got %s", data)
+		t.Errorf("clients got %s, want message 1 from ada, Hello", data)
 	}
 	if a, err := n.Ask(http.MethodPost, speak, "", `{"from":"ada","message":" "}`); err != nil || a.Status != http.StatusUnprocessableEntity || a.Code() != "empty_message" {
-		t.Errorf("an empty message: %v, %v", a, err)
+		t.Errorf("an empty message: %v, %v, want 422 empty_message", a, err)
 	}
 	ada.Close()
 	enter(n, "carol")
@@ -116,6 +116,6 @@ func oneNode(t *testing.T, program string) {
 	again.Wait(1, "people")
 	var kept struct{ Messages []Message }
 	if n.Get("/rooms/lobby/fetch/messages"+ofChat, &kept); !slices.Equal(kept.Messages, []Message{message}) {
-		t.Errorf("the room keeps %+v", kept)
+		t.Errorf("after the restart the room keeps %+v, want the one message", kept)
 	}
 }

@@ -27,7 +27,7 @@ func wantJoined(n *nodetest.Node, there, joined follower) {
 	n.PublishNumbers("a", 1, 20)
 	there.wantNumbers("a", 1, 20)
 	if states := fmt.Sprint(joined.calls("onstate")); states != "[]" {
-		there.t.Errorf("the tab that has joined was told %s before it has a stream", states)
+		there.t.Errorf("the new tab got the states %s, want none before it has a stream", states)
 	}
 	there.tab.Run(nil, `window.out = false;`)
 	joined.untilState("open")
@@ -36,7 +36,7 @@ func wantJoined(n *nodetest.Node, there, joined follower) {
 	joined.wantNumbers("a", 11, 21)
 	for _, f := range []follower{there, joined} {
 		wantOpen(f)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -93,7 +93,7 @@ func joinedAsOneUser(t *testing.T, b *chromium.Browser, program string) {
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 4)
 		wantOpen(f)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -103,7 +103,7 @@ func wantOpen(f follower) {
 	f.t.Helper()
 	for _, h := range f.calls("onstate") {
 		if h.State != "open" {
-			f.t.Errorf("the tab was told %q", h.State)
+			f.t.Errorf("the tab got the state %q, want only open", h.State)
 		}
 	}
 }

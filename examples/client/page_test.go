@@ -23,11 +23,11 @@ func demoPage(t *testing.T, b *chromium.Browser, program string) {
 	for _, tab := range tabs {
 		tab.UntilText("#messages", hostile)
 		tab.UntilText("#streams", "1")
-		tab.Look("client")
+		tab.CheckLayout("client")
 	}
 	tabs[1].Click("#leave")
 	tabs[1].UntilText("#state", "not connected")
 	for _, tab := range tabs {
-		tab.Calm()
+		tab.WantNoPageErrors()
 	}
 }

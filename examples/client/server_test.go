@@ -29,7 +29,7 @@ func nodeKilled(t *testing.T, b *chromium.Browser, program string) {
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 12)
 		f.untilState("open")
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	tabs[0].wantNumbers("b", 1, 2)
 	n.WaitForStreams("a", 1)
@@ -58,7 +58,7 @@ func outlastFreeze(t *testing.T, n *nodetest.Node, tabs []follower) {
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 6)
 		f.untilState("open")
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -71,7 +71,7 @@ func missedAndLost(t *testing.T, b *chromium.Browser, program string) {
 	n.PublishNumbers("a", 1, 1)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 1)
-		f.tab.Until(`window.heard.some((h) => h.event === "update")`)
+		f.tab.Until(`window.calls.some((h) => h.event === "update")`)
 	}
 	n.Kill()
 	n.RunHidden(func(hidden *nodetest.Node) {
@@ -80,7 +80,7 @@ func missedAndLost(t *testing.T, b *chromium.Browser, program string) {
 	})
 	n.Run()
 	for _, f := range tabs {
-		f.tab.Until(`window.heard.filter((h) => h.name === "onmessage").length === 5`)
+		f.tab.Until(`window.calls.filter((h) => h.name === "onmessage").length === 5`)
 		f.wantCalls("[ongap a 2-4 ongap quiet 1-1]", "ongap", "onreset")
 		f.wantCalls("[onmessage a 1 onmessage a 5 onmessage a 6 onmessage quiet 2 onmessage quiet 3]", "onmessage")
 	}
@@ -89,13 +89,13 @@ func missedAndLost(t *testing.T, b *chromium.Browser, program string) {
 	n.LoseData()
 	n.Run()
 	for _, f := range tabs {
-		f.tab.Until(`window.heard.filter((h) => h.name === "onreset").length === 2`)
+		f.tab.Until(`window.calls.filter((h) => h.name === "onreset").length === 2`)
 	}
 	n.PublishNumbers("a", 7, 7)
 	for _, f := range tabs {
-		f.tab.Until(`window.heard.some((h) => h.n === 7)`)
+		f.tab.Until(`window.calls.some((h) => h.n === 7)`)
 		f.wantCalls("[ongap a 2-4 ongap quiet 1-1 onreset a onreset quiet]", "ongap", "onreset")
-		f.tab.Calm()
+		f.tab.WantNoPageErrors()
 	}
 }
 
@@ -107,9 +107,9 @@ func missedFirst(t *testing.T, b *chromium.Browser, program string) {
 	n.RunHidden(func(hidden *nodetest.Node) { hidden.PublishNumbers("a", 1, 6) })
 	n.Run()
 	for _, f := range tabs {
-		f.tab.Until(`window.heard.some((h) => h.n === 6)`)
+		f.tab.Until(`window.calls.some((h) => h.n === 6)`)
 		f.wantCalls("[ongap a 1-4 onmessage a 5 onmessage a 6]", "ongap", "onreset", "onmessage")
-		f.tab.Calm()
+		f.tab.WantNoPageErrors()
 	}
 }
 
@@ -120,10 +120,10 @@ func refused(t *testing.T, b *chromium.Browser, program string) {
 	f.connect("a,b")
 	f.untilState("ended")
 	f.wantCalls("[onstate ]", "onstate")
-	f.tab.Run(nil, `window.handle.close(); window.heard = [];`)
+	f.tab.Run(nil, `window.handle.close(); window.calls = [];`)
 	f.connect("no\ttabs")
 	f.untilState("ended")
-	f.tab.Run(nil, `window.heard = [];`)
+	f.tab.Run(nil, `window.calls = [];`)
 	other := open(t, b, n.URL("/"))
 	other.connect("a") // asks for its room as well, and is refused with the other one's
 	other.untilState("ended")
@@ -133,24 +133,24 @@ func refused(t *testing.T, b *chromium.Browser, program string) {
 	other.untilState("open")
 	n.PublishNumbers("a", 1, 1)
 	other.wantNumbers("a", 1, 1)
-	other.wantCalm()
+	other.wantNoErrors()
 }
 
 // wantCalls checks the calls of these callbacks.
 func (f follower) wantCalls(want string, names ...string) {
 	f.t.Helper()
-	var told []string
+	var calls []string
 	for _, h := range f.calls(names...) {
 		switch h.Name {
 		case "ongap":
-			told = append(told, fmt.Sprintf("%s %s %d-%d", h.Name, h.Room, h.From, h.To))
+			calls = append(calls, fmt.Sprintf("%s %s %d-%d", h.Name, h.Room, h.From, h.To))
 		case "onmessage":
-			told = append(told, fmt.Sprintf("%s %s %d", h.Name, h.Room, h.N))
+			calls = append(calls, fmt.Sprintf("%s %s %d", h.Name, h.Room, h.N))
 		default:
-			told = append(told, h.Name+" "+h.Room)
+			calls = append(calls, h.Name+" "+h.Room)
 		}
 	}
-	if got := fmt.Sprint(told); got != want {
-		f.t.Errorf("the tab was told %s, want %s", got, want)
+	if got := fmt.Sprint(calls); got != want {
+		f.t.Errorf("the tab got %s, want %s", got, want)
 	}
 }

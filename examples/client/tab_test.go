@@ -18,8 +18,8 @@ type follower struct {
 	tab *chromium.Tab
 }
 
-// heard is a call of a callback.
-type heard struct {
+// call is a call of a callback.
+type call struct {
 	Name  string // of the callback
 	Room  string
 	Event string
@@ -34,8 +34,8 @@ type heard struct {
 const connectScript = `
 const [rooms, heartbeat] = arguments;
 return import("/parlor.js").then(({ connect }) => {
-	window.heard ??= [];
-	const note = (name) => (m) => window.heard.push(typeof m === "string"
+	window.calls ??= [];
+	const note = (name) => (m) => window.calls.push(typeof m === "string"
 		? { name, state: m }
 		: { name, room: m.room, event: m.event, from: m.from, to: m.to, n: m.data?.n });
 	const on = Object.fromEntries(["onmessage", "onevent", "ongap", "onreset", "onstate"].map((name) => [name, note(name)]));
@@ -63,24 +63,24 @@ func (f follower) connect(rooms ...string) {
 }
 
 // calls returns all calls of these callbacks so far.
-func (f follower) calls(names ...string) []heard {
+func (f follower) calls(names ...string) []call {
 	f.t.Helper()
-	var all []heard
-	f.tab.Run(&all, "return window.heard;")
-	return slices.DeleteFunc(all, func(h heard) bool { return !slices.Contains(names, h.Name) })
+	var all []call
+	f.tab.Run(&all, "return window.calls;")
+	return slices.DeleteFunc(all, func(h call) bool { return !slices.Contains(names, h.Name) })
 }
 
 // untilState waits until this is the latest state of the tab.
 func (f follower) untilState(state string) {
 	f.t.Helper()
-	f.tab.Until(`window.heard.findLast((h) => h.name === "onstate")?.state === arguments[0]`, state)
+	f.tab.Until(`window.calls.findLast((h) => h.name === "onstate")?.state === arguments[0]`, state)
 }
 
 // wantNumbers waits until the tab has the messages from first to last of a room. They must be
 // complete, in order and without duplicates.
 func (f follower) wantNumbers(room string, first, last int) {
 	f.t.Helper()
-	f.tab.Until(`window.heard.some((h) => h.name === "onmessage" && h.room === arguments[0] && h.n === arguments[1])`, room, last)
+	f.tab.Until(`window.calls.some((h) => h.name === "onmessage" && h.room === arguments[0] && h.n === arguments[1])`, room, last)
 	var got []int
 	for _, h := range f.calls("onmessage") {
 		if h.Room == room {
@@ -92,17 +92,17 @@ func (f follower) wantNumbers(room string, first, last int) {
 		want = append(want, n)
 	}
 	if !slices.Equal(got, want) {
-		f.t.Errorf("heard of %s: %v, want %d to %d", room, got, first, last)
+		f.t.Errorf("messages of %s: got %v, want %d to %d", room, got, first, last)
 	}
 }
 
-// wantCalm checks that the tab has missed nothing, and that its page has no errors.
-func (f follower) wantCalm() {
+// wantNoErrors checks that the tab has missed nothing, and that its page has no errors.
+func (f follower) wantNoErrors() {
 	f.t.Helper()
 	if bad := f.calls("ongap", "onreset"); len(bad) > 0 {
-		f.t.Errorf("the tab was told %+v", bad)
+		f.t.Errorf("the tab got %+v, want no gap and no reset", bad)
 	}
-	f.tab.Calm()
+	f.tab.WantNoPageErrors()
 }
 
 // leads reports whether the tab is the leader.

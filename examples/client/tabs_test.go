@@ -22,7 +22,7 @@ func eightTabs(t *testing.T, b *chromium.Browser, program string) {
 	n.PublishNumbers("a", 12, 60)
 	for i, f := range tabs {
 		f.wantNumbers("a", max(1, 4+i-10), 60)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -45,14 +45,14 @@ func differentRooms(t *testing.T, b *chromium.Browser, program string) {
 	d.wantNumbers("d", 1, 1)
 	for _, f := range []follower{ab, bc} {
 		f.wantNumbers("b", 1, 9)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	for _, room := range []string{"a", "b", "c", "d"} {
 		n.WaitForStreams(room, 1)
 	}
 	for _, h := range d.calls("onmessage", "onevent") {
 		if h.Room != "d" && h.Room != "" {
-			t.Errorf("who follows d is told %+v", h)
+			t.Errorf("the tab that follows d got %+v, want no other room", h)
 		}
 	}
 
@@ -61,7 +61,7 @@ func differentRooms(t *testing.T, b *chromium.Browser, program string) {
 	n.WaitForStreams("c", 0)
 	n.PublishNumbers("a", 4, 4)
 	ab.wantNumbers("a", 1, 4)
-	e.wantCalm()
+	e.wantNoErrors()
 
 	ab.tab.Run(nil, "window.handle.close();")
 	n.WaitForStreams("d", 1)
@@ -80,7 +80,7 @@ func closedAtOnce(t *testing.T, b *chromium.Browser, program string) {
 	f.untilState("open")
 	n.PublishNumbers("a", 1, 3)
 	f.wantNumbers("a", 1, 3)
-	f.wantCalm()
+	f.wantNoErrors()
 	n.WaitForStreams("a", 1)
 }
 
@@ -94,7 +94,7 @@ func fragment(t *testing.T, b *chromium.Browser, program string) {
 	n.WaitForStreams("a", 1)
 	n.PublishNumbers("a", 1, 3)
 	f.wantNumbers("a", 1, 3)
-	f.wantCalm()
+	f.wantNoErrors()
 }
 
 // leaderClosed closes the leader several times while messages are published.
@@ -112,7 +112,7 @@ func leaderClosed(t *testing.T, b *chromium.Browser, program string) {
 		n.PublishNumbers("a", at+3, at+5)
 		for _, f := range others {
 			f.wantNumbers("a", 1, at+5)
-			f.wantCalm()
+			f.wantNoErrors()
 		}
 		at += 6
 		tabs = others
@@ -135,7 +135,7 @@ func leaderFrozen(t *testing.T, b *chromium.Browser, program string) {
 	n.PublishNumbers("a", 7, 9)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 9)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -153,11 +153,11 @@ func leaderLeaves(t *testing.T, b *chromium.Browser, program string) {
 	others[0].wantNumbers("a", 1, 6)
 	n.WaitForStreams("a", 1)
 	lead.tab.Run(nil, "history.back();")
-	lead.tab.Until(`window.heard`)
+	lead.tab.Until(`window.calls`)
 	n.PublishNumbers("a", 7, 9)
 	for _, f := range tabs {
 		f.wantNumbers("a", 1, 9)
-		f.wantCalm()
+		f.wantNoErrors()
 	}
 	n.WaitForStreams("a", 1)
 }
@@ -184,7 +184,7 @@ func alone(script string) func(*testing.T, *chromium.Browser, string) {
 		for _, f := range tabs {
 			f.wantNumbers("a", 1, 6)
 			f.wantNumbers("b", 1, 3)
-			f.wantCalm()
+			f.wantNoErrors()
 		}
 		tabs[0].tab.Run(nil, "window.handle.close();")
 		n.WaitForStreams("a", 1)

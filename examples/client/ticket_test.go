@@ -104,7 +104,7 @@ func tickets(t *testing.T, b *chromium.Browser, program string) {
 	others[0].useToken(tokenFor(t, "ada", time.Hour))
 	n.PublishNumbers("a", 7, 9)
 	others[0].wantNumbers("a", 1, 9)
-	others[0].wantCalm()
+	others[0].wantNoErrors()
 
 	others[0].tab.Run(nil, `window.handle.close();`)
 	n.WaitForStreams("a", 0)
@@ -117,11 +117,11 @@ func wantFreshTickets(t *testing.T, openings []opening) {
 	brought := make(map[string]bool)
 	for _, o := range openings {
 		if o.Ticket == "" || brought[o.Ticket] || o.Status != 200 && o.Status != 0 {
-			t.Errorf("a stream was asked for with ticket %q, and answered %d", o.Ticket, o.Status)
+			t.Errorf("a stream was asked for with ticket %q, and answered %d, want a new ticket and 200", o.Ticket, o.Status)
 		}
 		brought[o.Ticket] = true
 	}
 	if len(brought) < 2 {
-		t.Errorf("%d streams were asked for: %+v", len(brought), openings)
+		t.Errorf("%d streams were asked for: %+v, want at least 2", len(brought), openings)
 	}
 }

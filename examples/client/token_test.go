@@ -33,10 +33,10 @@ func tokens(t *testing.T, b *chromium.Browser, program string) {
 	f.tab.Run(nil, watchTimers)
 	f.useToken(tokenFor(t, "ada", 10*time.Second))
 	f.connect("a")
-	f.tab.Until(`window.heard.some((h) => h.event === "token-expiring")`)
+	f.tab.Until(`window.calls.some((h) => h.event === "token-expiring")`)
 	n.PublishNumbers("a", 1, 1)
 	f.useToken(tokenFor(t, "ada", time.Hour))
-	f.tab.Until(`window.heard.some((h) => h.event === "token-expired")`)
+	f.tab.Until(`window.calls.some((h) => h.event === "token-expired")`)
 	n.PublishNumbers("a", 2, 2)
 	f.untilState("open")
 	f.wantNumbers("a", 1, 2)
@@ -48,14 +48,14 @@ func tokens(t *testing.T, b *chromium.Browser, program string) {
 	f.tab.Run(nil, `return fetch("/demo.css");`) // the stream's end is noticed meanwhile
 	f.tab.Until(`window.timers.size === 0`)      // so nothing can open another
 	n.WaitForStreams("a", 1)
-	var told []string
+	var calls []string
 	for _, h := range f.calls("onevent", "onstate") {
 		if h.Event != "heartbeat" {
-			told = append(told, h.Event+h.State)
+			calls = append(calls, h.Event+h.State)
 		}
 	}
-	if got, want := fmt.Sprint(told), "[open token-expiring token-expired waiting open replaced ended]"; got != want {
-		t.Errorf("the tab was told %s, want %s", got, want)
+	if got, want := fmt.Sprint(calls), "[open token-expiring token-expired waiting open replaced ended]"; got != want {
+		t.Errorf("the tab got %s, want %s", got, want)
 	}
-	f.wantCalm()
+	f.wantNoErrors()
 }

@@ -34,7 +34,7 @@ func oneNode(t *testing.T, program string) {
 	started := start(n, "600")
 	seen := stateOf(t, listener.Wait(1, "update")[0])
 	if seen.Deadline != started.Deadline || seen.Remaining <= 0 || seen.Remaining > 600 {
-		t.Errorf("during the countdown, clients got %+v", seen)
+		t.Errorf("during the countdown, clients got %+v, want its deadline and at most 600 s remaining", seen)
 	}
 	n.Post(egg+"/cancel"+ofCountdown, "", nil)
 	started = start(n, "0.5")
@@ -65,7 +65,7 @@ func oneNodeKilled(t *testing.T, program string) {
 	awake(t, n) // by itself
 	done := n.Record(live).Wait(1, "done")
 	if s := stateOf(t, done[0]); s != (State{Fired: 1, Last: started.Deadline}) {
-		t.Errorf("due while nothing ran: %+v, started as %+v", s, started)
+		t.Errorf("after a deadline during the outage: got %+v, want %+v fired once", s, started)
 	}
 
 	started = start(n, "3")
@@ -73,7 +73,7 @@ func oneNodeKilled(t *testing.T, program string) {
 	n.Run()
 	done = n.Record(live).Wait(2, "done")
 	if s := stateOf(t, done[1]); s != (State{Fired: 2, Last: started.Deadline}) {
-		t.Errorf("due after the kill: %+v, started as %+v", s, started)
+		t.Errorf("after a deadline that follows the restart: got %+v, want %+v as the second that fired", s, started)
 	}
 	once(t, n, 2)
 }
@@ -93,7 +93,7 @@ func threeNodes(t *testing.T, program string) {
 	done := listener.Wait(1, "done")
 	late := time.Since(started.Deadline.Time)
 	if s := stateOf(t, done[0]); s != (State{Fired: 1, Last: started.Deadline}) {
-		t.Errorf("done says %+v, started as %+v", s, started)
+		t.Errorf("after the owner was killed: got %+v, want %+v fired once", s, started)
 	}
 	t.Logf("the event arrived %v after the deadline", late.Round(time.Millisecond))
 	owner.Run()
@@ -102,7 +102,7 @@ func threeNodes(t *testing.T, program string) {
 		once(t, n, 1)
 	}
 	if got := listener.Events("done"); len(got) != 1 || !listener.Open() {
-		t.Errorf("the client got %q", got)
+		t.Errorf("the client got %q, want one event done, and an open stream", got)
 	}
 }
 

@@ -30,32 +30,32 @@ func oneNode(t *testing.T, program string) {
 	n.Post(visits+"/increment"+ofCounter, "", &count)
 	first := increment(t, n, "first")
 	if again := increment(t, n, "first"); count.Value != 1 || first != 2 || again != 2 {
-		t.Errorf("counted %d, %d and again %d", count.Value, first, again)
+		t.Errorf("increment twice and repeat the second: got %d, %d, %d, want 1, 2, 2", count.Value, first, again)
 	}
 	if got := valuesOf(t, listener.Wait(2, "count")); got[0] != 1 || got[1] != 2 {
-		t.Errorf("clients got %d", got)
+		t.Errorf("clients got %d, want 1 and 2", got)
 	}
 	if a, err := n.Ask(http.MethodPost, visits+"/increment"+ofCounter+"&by=2", "first", ""); err != nil || a.Status != http.StatusConflict {
-		t.Errorf("another increment under the same key: %v, %v", a, err)
+		t.Errorf("another increment under the same key: %v, %v, want 409", a, err)
 	}
 	if a, err := n.Ask(http.MethodPost, visits+"/increment"+ofCounter+"&by=x", "", ""); err != nil || a.Status != http.StatusBadRequest || a.Code() != "invalid_by" {
-		t.Errorf("by=x: %v, %v", a, err)
+		t.Errorf("by=x: %v, %v, want 400 invalid_by", a, err)
 	}
 
 	n.Kill()
 	n.Run()
 	n.Get(visits+ofCounter, &count)
 	if again := increment(t, n, "first"); count.Value != 2 || again != 2 {
-		t.Errorf("after the kill it is %d, and what was counted as 2 is %d", count.Value, again)
+		t.Errorf("after the kill the value is %d, and a repeated increment gets %d, want 2 for both", count.Value, again)
 	}
 	n.Post(visits+"/increment"+ofCounter+"&by=40", "", &count)
 	listener = n.Record(live + "&replay=1")
 	if got := valuesOf(t, listener.Wait(1, "count")); count.Value != 42 || got[0] != 42 {
-		t.Errorf("counted %d, new clients get %d", count.Value, got)
+		t.Errorf("counted %d, new clients get %d, want 42 for both", count.Value, got)
 	}
 	n.Post(visits+"/reset"+ofCounter, "", &count)
 	if got := valuesOf(t, listener.Wait(2, "count")); count.Value != 0 || got[1] != 0 {
-		t.Errorf("reset to %d, clients got %d", count.Value, got)
+		t.Errorf("reset to %d, clients got %d, want 0 for both", count.Value, got)
 	}
 }
 
@@ -64,7 +64,7 @@ func increment(t *testing.T, n *nodetest.Node, key string) int64 {
 	t.Helper()
 	a, err := n.Ask(http.MethodPost, visits+"/increment"+ofCounter, key, "")
 	if err != nil || a.Status != http.StatusOK {
-		t.Fatalf("increment under %q: %v, %v", key, a, err)
+		t.Fatalf("increment under %q: %v, %v, want 200", key, a, err)
 	}
 	var count Count
 	a.JSON(t, &count)

@@ -40,9 +40,9 @@ func testProxy(t *testing.T, with setup, start proxy) {
 	t.Run("silence", func(t *testing.T) { surviveSilence(t, at(t)) })
 	t.Run("tokens", func(t *testing.T) { hideTokens(t, at(t), service, start) })
 	t.Run("a node dies", func(t *testing.T) { surviveDeath(t, at(t), cluster) })
-	t.Run("unlike nodes", func(t *testing.T) { unlikeNodes(t, start) })
+	t.Run("silent node", func(t *testing.T) { silentNode(t, start) })
 	t.Run("a client leaves", func(t *testing.T) { noticeLeaving(t, start) })
-	t.Run("no node", func(t *testing.T) { comeLater(t, start) })
+	t.Run("no node", func(t *testing.T) { withoutNodes(t, start) })
 	t.Run("addresses", func(t *testing.T) { countAddresses(t, with, start) })
 }
 
@@ -65,7 +65,7 @@ func atOnce(t *testing.T, at *nodetest.Node) {
 		room := "once-" + route[1:]
 		s := at.Open(route + "?room=" + room)
 		if line := s.Line(); !strings.HasPrefix(line, "retry: ") {
-			t.Errorf("%s begins with %q", route, line)
+			t.Errorf("%s begins with %q, want a retry", route, line)
 		}
 		for n := range 5 {
 			publish(t, at, room, n)
@@ -88,25 +88,25 @@ func surviveSilence(t *testing.T, at *nodetest.Node) {
 // hideTokens checks that the proxy's log does not contain a token from a URL, neither for
 // successful nor for failed requests.
 func hideTokens(t *testing.T, at *nodetest.Node, service *proctest.Process, start proxy) {
-	withoutNodes, alone := startBefore(t, start, ports.Local(ports.Take(t)))
+	unreachable, alone := startBefore(t, start, ports.Local(ports.Take(t)))
 	for _, p := range []struct {
 		at      *nodetest.Node
 		service *proctest.Process
-	}{{at, service}, {withoutNodes, alone}} {
+	}{{at, service}, {unreachable, alone}} {
 		const secret = "c4n4ry"
 		for _, path := range []string{"/connect?room=%00&token=", "/rooms?after=a&token="} {
 			if _, err := p.at.Ask(http.MethodGet, path+secret, "", ""); err != nil {
 				t.Fatal(err)
 			}
 		}
-		wait.Eventually(t, "the proxy has written of the requests", func() error {
+		wait.Eventually(t, "the proxy has logged the requests", func() error {
 			if said := p.service.Said(); !strings.Contains(said, "GET /connect") || !strings.Contains(said, "GET /rooms") {
 				return fmt.Errorf("it wrote %s", said)
 			}
 			return nil
 		})
 		if said := p.service.Said(); strings.Contains(said, secret) {
-			t.Errorf("%s wrote %s", p.at.Name, said)
+			t.Errorf("%s wrote %s, want it without the token", p.at.Name, said)
 		}
 	}
 }
@@ -173,14 +173,14 @@ func (r *reader) wait(count int) {
 	})
 	for n, e := range all {
 		if want := fmt.Sprintf(`{"n":%d,`, n); !strings.HasPrefix(string(e.Data), want) {
-			r.t.Errorf("message %d is %s", n, e.Data)
+			r.t.Errorf("message %d is %s, want the same number in it", n, e.Data)
 		}
 	}
 }
 
-// unlikeNodes uses other servers behind the proxy. The first one returns the request, and then
+// silentNode uses other servers behind the proxy. The first one returns the request, and then
 // stops answering.
-func unlikeNodes(t *testing.T, start proxy) {
+func silentNode(t *testing.T, start proxy) {
 	asked := make(chan http.Header, 100)
 	silent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ready" {
@@ -198,10 +198,10 @@ func unlikeNodes(t *testing.T, start proxy) {
 	s := at.Open("/connect", "X-Forwarded-For: 192.0.2.7")
 	got := <-asked
 	if from := got.Values("X-Forwarded-For"); !slices.Equal(from, []string{"127.0.0.1"}) {
-		t.Errorf("the node is told that the request is from %q", from)
+		t.Errorf("the node got X-Forwarded-For %q, want 127.0.0.1", from)
 	}
 	if got.Get("X-Forwarded-Proto") != "http" {
-		t.Errorf("the node is told %v", got)
+		t.Errorf("the node got the headers %v, want X-Forwarded-Proto: http", got)
 	}
 	// If the proxy did not end a silent stream, surviveSilence would prove nothing.
 	if _, err := s.TryEvent(); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -227,7 +227,7 @@ func noticeLeaving(t *testing.T, start proxy) {
 	at, _ := startBefore(t, start, silent.Listener.Addr().String())
 
 	// An attempt for which the machine took longer than the proxy waits says nothing.
-	wait.Eventually(t, "the node hears that a client has left", func() error {
+	wait.Eventually(t, "the node notices that a client has left", func() error {
 		older := at.Open("/connect?client=older")
 		at.Open("/connect?client=newer").Close()
 		first := <-ended
@@ -239,9 +239,9 @@ func noticeLeaving(t *testing.T, start proxy) {
 	})
 }
 
-// comeLater uses a proxy without reachable nodes. A stream must get an empty response with status
+// withoutNodes uses a proxy without reachable nodes. A stream must get an empty response with status
 // 200, because EventSource reconnects only then. Publishers must get an error.
-func comeLater(t *testing.T, start proxy) {
+func withoutNodes(t *testing.T, start proxy) {
 	at, _ := startBefore(t, start, ports.Local(ports.Take(t)))
 	for _, path := range []string{"/connect?room=a", "/events?room=a"} {
 		a, err := at.Ask(http.MethodGet, path, "", "")
@@ -251,7 +251,7 @@ func comeLater(t *testing.T, start proxy) {
 		}
 	}
 	if a, err := at.Ask(http.MethodPost, "/broadcast?room=a", "", `{"n":1}`); err != nil || a.Status < 500 {
-		t.Errorf("a publish is answered %v, %v", a, err)
+		t.Errorf("a publish is answered %v, %v, want 500 or more", a, err)
 	}
 }
 

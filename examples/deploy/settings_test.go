@@ -45,7 +45,7 @@ func testCompose(t *testing.T, with setup) {
 	for _, n := range []string{"n1", "n2", "n3"} {
 		env := file.Services[n].Environment
 		if env["PARLOR_NODE"] != n || env["PARLOR_EXPECT"] != "3" {
-			t.Errorf("service %s: %v", n, env)
+			t.Errorf("service %s: %v, want its name in PARLOR_NODE, and PARLOR_EXPECT=3", n, env)
 		}
 	}
 	startBy(t, with, file.Services["n1"].Environment)
@@ -133,7 +133,7 @@ func wantTokens(t *testing.T, cluster *nodetest.Cluster) {
 		{http.MethodGet, "/connect?room=a", ""}, {http.MethodPost, "/broadcast?room=a", `{"n":2}`},
 	} {
 		if a, err := nobody.Ask(r.method, r.path, "", r.body); err != nil || a.Code() != "token_missing" {
-			t.Errorf("%s %s without a token: %v, %v", r.method, r.path, a, err)
+			t.Errorf("%s %s without a token: %v, %v, want token_missing", r.method, r.path, a, err)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 const (
 	plainStream = "/events"
-	namedStream = "/connect?room=global&replay=0" // the same, for those who tell messages from bookmarks
+	namedStream = "/connect?room=global&replay=0" // the same, with event names
 )
 
 // TestProgram uses the program like its users.
@@ -61,7 +61,7 @@ func events(t *testing.T, program string) {
 		}
 		if got := block.String(); strings.Contains(got, "data:") {
 			if seen++; !eventBytes.MatchString(got) {
-				t.Errorf("an event is\n%s", got)
+				t.Errorf("an event is %q, want %v", got, eventBytes)
 			}
 		}
 		block.Reset()
@@ -98,7 +98,7 @@ func wantRising(t *testing.T, list []payload, every time.Duration) {
 	t.Helper()
 	for i := 1; i < len(list); i++ {
 		if list[i].Times != list[i-1].Times+1 || list[i].Date < list[i-1].Date+every.Milliseconds() {
-			t.Errorf("%+v follows on %+v", list[i], list[i-1])
+			t.Errorf("%+v follows on %+v, want the next number, one interval later", list[i], list[i-1])
 		}
 	}
 }
@@ -114,7 +114,7 @@ func killed(t *testing.T, program string) {
 	wantRising(t, first, every)
 	wantRising(t, second, every)
 	if last := first[len(first)-1].Times; second[0].Times > last+1 || second[12].Times <= last {
-		t.Errorf("it counted to %d, and after the kill from %d to %d", last, second[0].Times, second[12].Times)
+		t.Errorf("it counted to %d, and after the kill from %d to %d, want it to continue", last, second[0].Times, second[12].Times)
 	}
 }
 
@@ -205,7 +205,7 @@ func summaries(t *testing.T, program string) {
 	}
 	write(1, 13)
 	if s := next(); s.Statistics != (statistics{Total: 10, Sum: 55, Average: 5.5, Min: 1, Max: 10}) || len(s.Sample) != 5 {
-		t.Errorf("the first summary is %+v", s)
+		t.Errorf("the first summary is %+v, want the events 1 to 10, with five samples", s)
 	}
 	wantStatus(t, n, `{"producer":{"connected":true},"consumer":{"connected":true,"currentAggregation":{"currentBuffer":3,"stats":{`+
 		`"totalEvents":3,"sumOfValues":36,"minValue":11,"maxValue":13,`+
@@ -214,7 +214,7 @@ func summaries(t *testing.T, program string) {
 	n.Run()
 	write(14, 20)
 	if s := next(); s.Statistics != (statistics{Total: 10, Sum: 155, Average: 15.5, Min: 11, Max: 20}) {
-		t.Errorf("the summary after the kill is %+v", s)
+		t.Errorf("the summary after the kill is %+v, want the events 11 to 20", s)
 	}
 }
 
@@ -223,7 +223,7 @@ func badFlags(t *testing.T, program string) {
 		args := append([]string{"--data", t.TempDir(), "--listen", "127.0.0.1:0", "--admin", "off"}, flags...)
 		out, err := exec.CommandContext(t.Context(), program, args...).CombinedOutput()
 		if _, ok := err.(*exec.ExitError); !ok || !strings.Contains(string(out), flags[1]) {
-			t.Errorf("%q: %v, %s", flags, err, out)
+			t.Errorf("start with %q: got %v, %s, want an error that names the value", flags, err, out)
 		}
 	}
 }

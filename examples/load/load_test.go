@@ -87,15 +87,15 @@ func TestScript(t *testing.T) {
 	want := map[string]float64{"sse_connection_success": 1, "publish_success": 1}
 	for name, value := range want {
 		if v := got.Metrics[name]; !slices.Equal(v, []float64{value}) {
-			t.Errorf("%s: %v", name, v)
+			t.Errorf("%s: %v, want %v", name, v, value)
 		}
 	}
 	if v := got.Metrics["sse_connection_errors"]; len(v) != 0 {
-		t.Errorf("errors: %v", v)
+		t.Errorf("errors: %v, want none", v)
 	}
 	for _, name := range []string{"sse_response_time", "sse_time_to_first_event", "sse_events"} {
 		if len(got.Metrics[name]) != 1 {
-			t.Errorf("%s: %v", name, got.Metrics[name])
+			t.Errorf("%s: %v, want one value", name, got.Metrics[name])
 		}
 	}
 	thresholds := map[string][]string{
@@ -105,14 +105,14 @@ func TestScript(t *testing.T) {
 		"sse_time_to_first_event": {"p(95)<3000"},
 	}
 	if !maps.EqualFunc(got.Options.Thresholds, thresholds, slices.Equal) {
-		t.Errorf("thresholds %v", got.Options.Thresholds)
+		t.Errorf("thresholds %v, want %v", got.Options.Thresholds, thresholds)
 	}
 	var targets []int
 	for _, s := range got.Options.Scenarios.Streams.Stages {
 		targets = append(targets, s.Target)
 	}
 	if !slices.Equal(slices.Compact(targets), []int{1000, 5000, 10_000, 50_000}) {
-		t.Errorf("stages %v", targets)
+		t.Errorf("stages %v, want 1000, 5000, 10000 and 50000", targets)
 	}
 }
 
@@ -149,12 +149,12 @@ func TestScriptSeesFailures(t *testing.T) {
 			got := run(t, environ...)
 			for metric, value := range map[string]float64{"sse_connection_success": 0, "publish_success": 0, "sse_connection_errors": 1} {
 				if v := got.Metrics[metric]; !slices.Equal(v, []float64{value}) {
-					t.Errorf("%s: %v", metric, v)
+					t.Errorf("%s: %v, want %v", metric, v, value)
 				}
 			}
 			stages := got.Options.Scenarios.Streams.Stages
 			if most := stages[len(stages)-1].Target; (most == 5000) != strings.HasPrefix(name, "fewer") {
-				t.Errorf("%d streams in the end", most)
+				t.Errorf("%d streams in the end, want 5000 exactly if STREAMS says so", most)
 			}
 		})
 	}

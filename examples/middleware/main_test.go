@@ -89,7 +89,7 @@ func (p *process) post(path, body string, n int) {
 	p.t.Helper()
 	want := `{"success":true,"message":"Event sent","clients":` + strconv.Itoa(n) + "}\n"
 	if resp, got := p.request("POST", path, "application/json", body); resp.StatusCode != 200 || got != want {
-		p.t.Fatalf("POST %s: %d %s", path, resp.StatusCode, got)
+		p.t.Fatalf("POST %s: %d %s, want 200 %s", path, resp.StatusCode, got, want)
 	}
 }
 
@@ -122,12 +122,12 @@ func TestTimeToLive(t *testing.T) {
 	short, long := p.connect("clientId=short&ttl=1"), p.connect("clientId=long&ttl=0")
 	short.expectEnd()
 	if took := time.Since(begin); took < time.Second {
-		t.Errorf("ended after %v", took)
+		t.Errorf("the stream ended after %v, want its ttl of 1 s", took)
 	}
 	p.post("/broadcast", `{"event":"e","data":1}`, 1)
 	long.expect("id: 1\nevent: e\ndata: 1\n\n")
 	if resp, _ := p.request("POST", "/send/short", "application/json", `{"event":"e","data":1}`); resp.StatusCode != 404 {
-		t.Errorf("status %d", resp.StatusCode)
+		t.Errorf("send to the expired client: got %d, want 404", resp.StatusCode)
 	}
 	p.End(syscall.SIGINT)
 	long.expectEnd()
@@ -176,13 +176,13 @@ func TestRefused(t *testing.T) {
 				t.Fatalf("%q: %v", text, err)
 			}
 			if resp.StatusCode != tc.status || body.Error != tc.code || body.Success == nil || *body.Success || body.Message == "" {
-				t.Errorf("%d %s", resp.StatusCode, text)
+				t.Errorf("got %d %s, want %d %s with a message", resp.StatusCode, text, tc.status, tc.code)
 			}
 			if resp.Header.Get("Access-Control-Allow-Origin") != "*" || resp.Header.Get("Content-Type") != "application/json" {
-				t.Errorf("%v", resp.Header)
+				t.Errorf("the headers are %v, want JSON for all origins", resp.Header)
 			}
 			if tc.status == 405 && resp.Header.Get("Allow") == "" {
-				t.Error("no Allow")
+				t.Error("the answer has no header Allow, want one")
 			}
 		})
 	}
@@ -198,13 +198,13 @@ func TestIndexAndPreflight(t *testing.T) {
 		}
 	}
 	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "application/json" {
-		t.Errorf("%d %v", resp.StatusCode, resp.Header)
+		t.Errorf("GET /: got %d %v, want 200 with JSON", resp.StatusCode, resp.Header)
 	}
 	resp, text = p.request("OPTIONS", "/broadcast", "", "")
 	h := resp.Header
 	if resp.StatusCode != 204 || text != "" || h.Get("Access-Control-Allow-Origin") != "*" ||
 		h.Get("Access-Control-Allow-Methods") != "POST" || h.Get("Access-Control-Allow-Headers") != "Content-Type" {
-		t.Errorf("%d %q %v", resp.StatusCode, text, h)
+		t.Errorf("OPTIONS: got %d %q %v, want POST with a Content-Type allowed for all origins", resp.StatusCode, text, h)
 	}
 }
 
@@ -229,7 +229,7 @@ func TestCommandLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		if code := cmd.ProcessState.ExitCode(); code != tc.code || !strings.Contains(string(out), tc.says) {
-			t.Errorf("%s: code %d, said %s", tc.args, code, out)
+			t.Errorf("%s: code %d, said %s, want %d and %q", tc.args, code, out, tc.code, tc.says)
 		}
 	}
 }

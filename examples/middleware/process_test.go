@@ -29,5 +29,5 @@ type process struct {
 func start(t *testing.T, args ...string) *process {
 	t.Helper()
 	p := proctest.Start(t, proctest.Command(t, binary, append([]string{"-listen", "127.0.0.1:0"}, args...)...))
-	return &process{p, t, p.Says(`^listening on http://(\S+)/\n`)}
+	return &process{p, t, p.WaitForOutput(`^listening on http://(\S+)/\n`)}
 }

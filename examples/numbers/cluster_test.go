@@ -19,7 +19,7 @@ func threeNodes(t *testing.T, program string) {
 	other := listen(t, c.Nodes[1], "test2")
 	wantSameNumbers(t, 5, all...)
 	if s := other.next(); s.ID != "test2" {
-		t.Errorf("stream test2 says %s", s.data)
+		t.Errorf("stream test2 says %s, want its own id", s.data)
 	}
 	for _, n := range c.Nodes {
 		untilListeners(t, n, "test1", 3)
@@ -54,7 +54,7 @@ func ownerDies(t *testing.T, c *nodetest.Cluster, id string) {
 	}
 	wantSameNumbers(t, 3, left...)
 	if s := left[0].next(); s.ID != id {
-		t.Errorf("stream %q says %s", id, s.data)
+		t.Errorf("stream %q says %s, want its own id", id, s.data)
 	}
 	owner.Run()
 	c.WaitStable()

@@ -23,7 +23,7 @@ func listen(t *testing.T, n *nodetest.Node, id string) *listener {
 	l := &listener{n.Open("/sse/" + url.PathEscape(id))}
 	var first struct{ Type, StreamID, Timestamp string }
 	if data := l.event(); json.Unmarshal([]byte(data), &first) != nil || first.Type != "connected" || first.StreamID != id {
-		t.Fatalf("stream %q begins with %s", id, data)
+		t.Fatalf("stream %q begins with %s, want the type connected and its id", id, data)
 	}
 	return l
 }
@@ -33,7 +33,7 @@ func (l *listener) event() string {
 	l.T.Helper()
 	e := l.Event()
 	if e.Name != "" || e.ID != "" || e.Data == nil {
-		l.T.Fatalf("an event has the name %q and the id %q: %s", e.Name, e.ID, e.Data)
+		l.T.Fatalf("an event has the name %q and the id %q: %s, want only data", e.Name, e.ID, e.Data)
 	}
 	return string(e.Data)
 }

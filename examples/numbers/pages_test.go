@@ -16,7 +16,7 @@ import (
 func pages(t *testing.T, program string) {
 	b := chromium.Start(t)
 	for _, use := range []func(*testing.T, *chromium.Browser, string){
-		twoTabs, disconnecting, boundedHistory, errorsTold, sideBySide, fromAFile,
+		twoTabs, disconnecting, boundedHistory, errorsShown, sideBySide, fromAFile,
 	} {
 		use(t, b, program)
 	}
@@ -39,7 +39,7 @@ func twoTabs(t *testing.T, b *chromium.Browser, program string) {
 	wantSameShown(t, shown, first.numbers())
 	wantDifferentShown(t, shown, others)
 	for _, p := range []pane{first, second, other} {
-		p.tab.Calm()
+		p.tab.WantNoPageErrors()
 	}
 }
 
@@ -59,15 +59,15 @@ func disconnecting(t *testing.T, b *chromium.Browser, program string) {
 	missed := l.next()
 	l.Close()
 	if after := p.numbers(); !slices.Equal(after, before) {
-		t.Errorf("%d numbers were shown when it was disconnected, later %d", len(before), len(after))
+		t.Errorf("%d numbers were shown when it was disconnected, later %d, want the same ones", len(before), len(after))
 	}
 	p.press("connect")
 	p.goesOn(before)
 	after := p.numbers()
 	if !slices.Contains(after, before[0]) || slices.Contains(after, fmt.Sprint(missed.Timestamp, " ", missed.Number)) {
-		t.Errorf("after %s was missed, it shows %q, and before %q", missed.data, after, before)
+		t.Errorf("after %s was missed, it shows %q, and before %q, want the old numbers, and not the missed one", missed.data, after, before)
 	}
-	p.tab.Calm()
+	p.tab.WantNoPageErrors()
 }
 
 func boundedHistory(t *testing.T, b *chromium.Browser, program string) {
@@ -80,18 +80,18 @@ func boundedHistory(t *testing.T, b *chromium.Browser, program string) {
 	p.goesOn(before)
 	after := p.numbers()
 	if len(before) != bound || len(after) != bound || before[0] == after[0] || !slices.IsSorted(after) {
-		t.Errorf("%d numbers %q, then %d %q", len(before), before, len(after), after)
+		t.Errorf("%d numbers %q, then %d %q, want the newest %d in order", len(before), before, len(after), after, bound)
 	}
 	p.untilOpen("täglich <b>")
 	p.press("disconnect")
 	p.press("clear")
 	if left := p.numbers(); len(left) != 0 {
-		t.Errorf("%d numbers are left", len(left))
+		t.Errorf("%d numbers are left, want none", len(left))
 	}
-	p.tab.Calm()
+	p.tab.WantNoPageErrors()
 }
 
-func errorsTold(t *testing.T, b *chromium.Browser, program string) {
+func errorsShown(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--interval", "200ms")
 	p := pane{tab: b.NewTab(n.URL("/"))}
 	for _, id := range []string{"", "   "} {
@@ -106,13 +106,13 @@ func errorsTold(t *testing.T, b *chromium.Browser, program string) {
 	before := p.numbers()
 	n.Kill()
 	p.untilState("waiting", "Reconnecting…", "The connection to the server is lost. The browser is trying to reconnect.")
-	p.tab.Look("waiting")
+	p.tab.CheckLayout("waiting")
 	n.Run()
 	p.untilOpen("test1")
 	p.goesOn(before)
 	newest := before[len(before)-1]
 	if after := p.numbers(); !slices.Contains(after, newest) {
-		t.Errorf("%q are forgotten, it shows %q", before, after)
+		t.Errorf("the page showed %q and now shows %q, want it to keep the old numbers", before, after)
 	}
 	p.connect("test2")
 	p.untilOpen("test2")
@@ -120,7 +120,7 @@ func errorsTold(t *testing.T, b *chromium.Browser, program string) {
 	if after := p.numbers(); slices.Contains(after, newest) {
 		t.Error("numbers of two streams are in one history")
 	}
-	p.tab.Calm()
+	p.tab.WantNoPageErrors()
 }
 
 // fromAFile opens the page as a file that contains the address of a server.
@@ -143,13 +143,13 @@ func fromAFile(t *testing.T, b *chromium.Browser, program string) {
 	p.connect("test1")
 	p.untilOpen("test1")
 	p.untilNumbers(few)
-	p.tab.Calm()
+	p.tab.WantNoPageErrors()
 }
 
 func sideBySide(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program, "--interval", "200ms")
 	tab := b.NewTab(n.URL("/test-multi-client.html"))
-	tab.Look("several closed")
+	tab.CheckLayout("several closed")
 	ids := []string{"test1", "test1", "test2", "test3"}
 	panes := make([]pane, len(ids))
 	shown := make([][]string, len(ids))
@@ -162,7 +162,7 @@ func sideBySide(t *testing.T, b *chromium.Browser, program string) {
 		p.untilNumbers(2 * few)
 		shown[i] = p.numbers()
 	}
-	tab.Look("several open")
+	tab.CheckLayout("several open")
 	wantDifferentShown(t, shown[1], shown[2])
 	wantDifferentShown(t, shown[2], shown[3])
 
@@ -178,5 +178,5 @@ func sideBySide(t *testing.T, b *chromium.Browser, program string) {
 		panes[i].untilState("closed", "Not connected", "")
 		untilListeners(t, n, id, 0)
 	}
-	tab.Calm()
+	tab.WantNoPageErrors()
 }

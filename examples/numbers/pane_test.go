@@ -66,7 +66,7 @@ func wantSameShown(t *testing.T, one, another []string) {
 	newest := one[max(0, len(one)-few):]
 	at := slices.Index(another, newest[0])
 	if at < 0 || at+len(newest) > len(another) || !slices.Equal(another[at:at+len(newest)], newest) {
-		t.Errorf("one shows\n%s\nanother one\n%s", strings.Join(one, "\n"), strings.Join(another, "\n"))
+		t.Errorf("one pane shows\n%s\nwant the same as another one:\n%s", strings.Join(one, "\n"), strings.Join(another, "\n"))
 	}
 }
 

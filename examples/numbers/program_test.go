@@ -53,7 +53,7 @@ func untilListeners(t *testing.T, n *nodetest.Node, id string, count int) {
 		}
 		var info actors.RoomInfo
 		if a.JSON(t, &info); info.ConnectionCount != count {
-			return fmt.Errorf("%d do", info.ConnectionCount)
+			return fmt.Errorf("got %d", info.ConnectionCount)
 		}
 		return nil
 	})

@@ -24,7 +24,7 @@ func exactBytes(t *testing.T, program string) {
 	l := listen(t, n, "test1")
 	l.next()
 	if !firstBytes.MatchString(l.Raw()) {
-		t.Errorf("the stream begins with\n%s", l.Raw())
+		t.Errorf("the stream begins with %q, want %v", l.Raw(), firstBytes)
 	}
 	for name, want := range map[string]string{
 		"Content-Type": "text/event-stream", "Access-Control-Allow-Origin": "*", "Cache-Control": "no-cache, no-transform, no-store, private",
@@ -63,10 +63,10 @@ func objectIDs(t *testing.T, program string) {
 		t.Fatal(err)
 	}
 	if s := listen(t, n, id).next(); s.ID != id {
-		t.Errorf("the stream %s says %s", id, s.data)
+		t.Errorf("the stream %s says %s, want its own id", id, s.data)
 	}
 	if n.Get(roomPath("test1"), &info); info.ConnectionCount != 1 {
-		t.Errorf("%d listen to the stream whose object id it is", info.ConnectionCount)
+		t.Errorf("test1 has %d clients after its object id was used as a stream id, want 1", info.ConnectionCount)
 	}
 }
 
@@ -75,7 +75,7 @@ func refusals(t *testing.T, program string) {
 	for _, path := range []string{"/sse/", "/sse/%20", "/sse/%20%09%E2%80%83", "/sse/" + strings.Repeat("a", maxID+1)} {
 		a, err := n.Ask(http.MethodGet, path, "", "")
 		if err != nil || a.Status != http.StatusBadRequest || string(a.Body) != `{"error":"Invalid stream ID"}` {
-			t.Errorf("%s is answered %v, %v", path, a, err)
+			t.Errorf("%s is answered %v, %v, want 400 Invalid stream ID", path, a, err)
 		}
 	}
 	long := strings.Repeat("a", maxID)
@@ -110,7 +110,7 @@ func sameNumbers(t *testing.T, program string) {
 	for range 5 {
 		a, b := second.next(), other.next()
 		if a.ID != "test1" || b.ID != "test2" {
-			t.Errorf("the ids are %q and %q", a.ID, b.ID)
+			t.Errorf("the ids are %q and %q, want test1 and test2", a.ID, b.ID)
 		}
 		differ = differ || a.Number != b.Number
 	}
@@ -133,7 +133,7 @@ func timer(t *testing.T, program string) {
 			t.Errorf("the first number came after %v, want at least %v", waited, every)
 		}
 		if other := another.from(number.Timestamp); other != number {
-			t.Errorf("two who listen get %s and %s", number.data, other.data)
+			t.Errorf("two clients got %s and %s, want the same", number.data, other.data)
 		}
 		l.Close()
 		another.Close()
@@ -150,11 +150,11 @@ func nothingKept(t *testing.T, program string) {
 	untilListeners(t, n, "test1", 0)
 	began := stamp(time.Now())
 	if s := listen(t, n, "test1").next(); s.Timestamp < began {
-		t.Errorf("%s is from before %s", s.data, began)
+		t.Errorf("a new client got %s, want nothing from before %s", s.data, began)
 	}
 	var info actors.RoomInfo
 	if n.Get(roomPath("test1"), &info); info.Seq != 0 || info.History != 0 || info.StoredItems != 0 {
-		t.Errorf("the room keeps something: %+v", info)
+		t.Errorf("the room is %+v, want nothing stored", info)
 	}
 }
 
@@ -162,7 +162,7 @@ func badIntervals(t *testing.T, program string) {
 	for _, text := range []string{"0s", "-1s", "often"} {
 		out, err := exec.CommandContext(t.Context(), program, "--data", t.TempDir(), "--interval", text).CombinedOutput()
 		if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != 2 || !strings.Contains(string(out), "--interval") {
-			t.Errorf("--interval %s: %v, %s", text, err, out)
+			t.Errorf("--interval %s: %v, %s, want exit code 2 and the name of the flag", text, err, out)
 		}
 	}
 }

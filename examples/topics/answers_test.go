@@ -25,7 +25,7 @@ func answers(t *testing.T, program string) {
 	ann, admin := tokenOf(t, "ann"), sign(t, testSecret, adminPayload)
 	connect(t, n, "ann")
 	const on, off = "/api/sse/subscribe", "/api/sse/unsubscribe"
-	const add, tell, told, count = "/api/events", "/api/admin/announcement", "/api/admin/notification", "/api/admin/stats"
+	const add, announce, notify, count = "/api/events", "/api/admin/announcement", "/api/admin/notification", "/api/admin/stats"
 	for _, tc := range []struct {
 		method, path, token, body string
 		status                    int
@@ -41,9 +41,9 @@ func answers(t *testing.T, program string) {
 		{"POST", add, ann, `{"title":"Clean up","date":"2026-12-01"}`, 200, `{"success":true,"event":{"_id":"[0-9a-f]{24}","date":"2026-12-01","title":"Clean up"}}`},
 		{"POST", add, ann, `{"title":"x","date":1796083200000}`, 200, `{"success":true,"event":{"_id":"[0-9a-f]{24}","date":1796083200000,"title":"x"}}`},
 		{"POST", add, ann, `{"title":"x","where":{"street":"Main"}}`, 200, `{"success":true,"event":{"_id":"[0-9a-f]{24}","title":"x","where":{"street":"Main"}}}`},
-		{"POST", tell, admin, `{"message":"hi"}`, 200, `{"success":true,"clients":1}`},
-		{"POST", told, admin, `{"userId":"ann","text":"hi"}`, 200, `{"success":true,"clients":1}`},
-		{"POST", told, admin, `{"userId":"bob","text":"hi","priority":"low"}`, 200, `{"success":true,"clients":0}`},
+		{"POST", announce, admin, `{"message":"hi"}`, 200, `{"success":true,"clients":1}`},
+		{"POST", notify, admin, `{"userId":"ann","text":"hi"}`, 200, `{"success":true,"clients":1}`},
+		{"POST", notify, admin, `{"userId":"bob","text":"hi","priority":"low"}`, 200, `{"success":true,"clients":0}`},
 
 		{"POST", on, ann, `{"topics":[]}`, 400, `{"success":false,"msg":"Topics array is required"}`},
 		{"POST", on, ann, `{}`, 400, `{"success":false,"msg":"Topics array is required"}`},
@@ -67,21 +67,21 @@ func answers(t *testing.T, program string) {
 		{"POST", add, ann, `{"title":"x","date":["x"]}`, 400, `{"success":false,.*}`},
 		{"POST", add, ann, `{"title":"x","date":"` + strings.Repeat("x", 1001) + `"}`, 400, `{"success":false,.*}`},
 		{"POST", add, ann, `null`, 400, `{"success":false,.*}`},
-		{"POST", tell, admin, `{"message":""}`, 400, `{"success":false,.*}`},
-		{"POST", tell, admin, `{"message":"` + strings.Repeat("ü", 1001) + `"}`, 400, `{"success":false,.*}`},
-		{"POST", told, admin, `{"text":"hi"}`, 400, `{"success":false,"msg":"userId is not valid"}`},
-		{"POST", told, admin, `{"userId":"ann","text":"hi","priority":"urgent"}`, 400, `{"success":false,"msg":"priority must be low, normal or high"}`},
-		{"POST", tell, ann, `{"message":"hi"}`, 403, `{"success":false,"msg":"Admins only"}`},
-		{"POST", told, ann, `{"userId":"ann","text":"hi"}`, 403, `{"success":false,"msg":"Admins only"}`},
+		{"POST", announce, admin, `{"message":""}`, 400, `{"success":false,.*}`},
+		{"POST", announce, admin, `{"message":"` + strings.Repeat("ü", 1001) + `"}`, 400, `{"success":false,.*}`},
+		{"POST", notify, admin, `{"text":"hi"}`, 400, `{"success":false,"msg":"userId is not valid"}`},
+		{"POST", notify, admin, `{"userId":"ann","text":"hi","priority":"urgent"}`, 400, `{"success":false,"msg":"priority must be low, normal or high"}`},
+		{"POST", announce, ann, `{"message":"hi"}`, 403, `{"success":false,"msg":"Admins only"}`},
+		{"POST", notify, ann, `{"userId":"ann","text":"hi"}`, 403, `{"success":false,"msg":"Admins only"}`},
 		{"GET", count, ann, "", 403, `{"success":false,"msg":"Admins only"}`},
 		{"GET", count, admin, "", 200, `{"totalClients":1,"totalTopics":1,"topics":{"posts":1}}`}, // refusals change nothing
 	} {
 		a, err := requestTo(t, n, tc.method, tc.path, tc.token, tc.body)
 		if err != nil || a.Status != tc.status || !regexp.MustCompile("^"+tc.want+"$").Match(a.Body) {
-			t.Errorf("%s %s %s: %v, %v", tc.method, tc.path, tc.body, a, err)
+			t.Errorf("%s %s %s: %v, %v, want %d %s", tc.method, tc.path, tc.body, a, err, tc.status, tc.want)
 		}
 		if got := a.Header.Get("Content-Type"); got != typeJSON {
-			t.Errorf("%s %s: %s", tc.method, tc.path, got)
+			t.Errorf("%s %s: %s, want %s", tc.method, tc.path, got, typeJSON)
 		}
 	}
 }
@@ -109,10 +109,10 @@ func refusals(t *testing.T, program string) {
 			}
 			a, err := requestTo(t, n, method, path+tc.query, tc.token, "")
 			if err != nil || a.Status != http.StatusUnauthorized || string(a.Body) != `{"success":false,"msg":"`+tc.want+`"}` {
-				t.Errorf("%s: %v, %v", route, a, err)
+				t.Errorf("%s: %v, %v, want 401 %s", route, a, err, tc.want)
 			}
 			if a.Header.Get("WWW-Authenticate") != "Bearer" || a.Header.Get("Content-Type") != typeJSON {
-				t.Errorf("%s: %v", route, a.Header)
+				t.Errorf("%s: %v, want JSON and WWW-Authenticate: Bearer", route, a.Header)
 			}
 		}
 	}
@@ -123,17 +123,17 @@ func refusals(t *testing.T, program string) {
 	} {
 		a, err := requestTo(t, n, tc.method, tc.path, good, tc.body)
 		if got := fmt.Sprint(a.Status, " ", a.Code()); err != nil || got != tc.want {
-			t.Errorf("%s %s: %s, %v", tc.method, tc.path, got, err)
+			t.Errorf("%s %s: %s, %v, want %s", tc.method, tc.path, got, err, tc.want)
 		}
 	}
 	two := "/api/sse/stream?token=" + good + "&token=" + tokenOf(t, "bob")
 	if a, err := requestTo(t, n, http.MethodGet, two, "", ""); err != nil || a.Status != http.StatusBadRequest || string(a.Body) != `{"success":false,"msg":"`+string(errTwoTokens)+`"}` {
-		t.Errorf("two tokens: %v, %v", a, err)
+		t.Errorf("two tokens: %v, %v, want 400 %s", a, err, errTwoTokens)
 	}
 	// The room behind it all is the program's own.
 	for _, path := range []string{"/connect?kind=topics&room=sse", "/rooms/sse?kind=topics", "/rooms/sse/fetch/stats?kind=topics"} {
 		if a, err := requestTo(t, n, http.MethodGet, path, "", ""); err != nil || a.Status < 400 || a.Status >= 500 {
-			t.Errorf("%s: %v, %v", path, a, err)
+			t.Errorf("%s: %v, %v, want 400 to 499", path, a, err)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func post(t *testing.T, n *nodetest.Node, path, token, body string) string {
 	t.Helper()
 	a, err := requestTo(t, n, http.MethodPost, path, token, body)
 	if err != nil || a.Status != http.StatusOK {
-		t.Fatalf("POST %s %s at %s: %v, %v", path, body, n.Name, a, err)
+		t.Fatalf("POST %s %s at %s: %v, %v, want 200", path, body, n.Name, a, err)
 	}
 	return string(a.Body)
 }

@@ -76,9 +76,9 @@ func people(t *testing.T, b *chromium.Browser, program string) {
 
 	refused := signIn(b, n, "nonsense")
 	refused.UntilText("#status", "The server refuses the connection")
-	again.Look("topics")
+	again.CheckLayout("topics")
 	for _, tab := range []*chromium.Tab{ann, bob, again, eve, fay, refused} {
-		tab.Calm()
+		tab.WantNoPageErrors()
 	}
 }
 
@@ -105,5 +105,5 @@ func ownPage(t *testing.T, b *chromium.Browser, program string) {
 	tab.Run(nil, `mine.disconnect();`)
 	untilStats(t, n, `{"totalClients":0,"totalTopics":0,"topics":{}}`)
 	tab.Until(`!window.mine.connected && window.mine.eventSource === null`)
-	tab.Calm()
+	tab.WantNoPageErrors()
 }

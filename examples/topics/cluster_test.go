@@ -15,7 +15,7 @@ func expiry(t *testing.T, program string) {
 	s := n.Record("/api/sse/stream?token=" + token)
 	s.Wait(1, "token-expired")
 	if got := s.Events("connected", "token-expiring"); len(got) != 2 {
-		t.Errorf("before it there was %v", got)
+		t.Errorf("before the token expired the stream got %v, want connected and token-expiring", got)
 	}
 	untilStats(t, n, `{"totalClients":0,"totalTopics":0,"topics":{}}`)
 }
@@ -68,7 +68,7 @@ func threeNodes(t *testing.T, program string) {
 		post(t, others[0], "/api/admin/announcement", admin, `{"message":"still here"}`)
 		other.Wait(1, "announcement")
 		if got := other.Events("newEvent"); len(got) != 0 {
-			t.Errorf("a client without a subscription got %v", got)
+			t.Errorf("a client without a subscription got %v, want nothing", got)
 		}
 		for _, s := range []*nodetest.Recording{one, other, lost} {
 			s.Close()

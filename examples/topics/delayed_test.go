@@ -27,7 +27,7 @@ func inTurn(t *testing.T, program string) {
 		select {
 		case got := <-answers:
 			if got != fmt.Sprint(http.StatusOK, error(nil)) {
-				t.Errorf("the first got %s", got)
+				t.Errorf("the first subscription got %s, want 200", got)
 			}
 			return nil
 		default:
@@ -56,7 +56,7 @@ func delayedAnswersLost(t *testing.T, program string) {
 		victim.Kill()
 		for range cap(answers) {
 			if got := <-answers; got != fmt.Sprint(http.StatusOK, error(nil)) {
-				t.Errorf("without %s: %s", victim.Name, got)
+				t.Errorf("subscribe while %s is killed: got %s, want 200", victim.Name, got)
 			}
 		}
 		c.WaitStable() // or it would come back before its death was noted, and the next one's be too much

@@ -98,7 +98,7 @@ func events(t *testing.T, program string) {
 	post(t, n, "/api/admin/announcement", admin, `{"message":"after it"}`)
 	bob.Wait(2, "announcement")
 	if got := bob.Events("newEvent"); len(got) != 1 {
-		t.Errorf("who is no subscriber any more got %v", got)
+		t.Errorf("a client that has unsubscribed got %v, want only the earlier event", got)
 	}
 	for _, s := range []*nodetest.Recording{ann, bob, eve} {
 		s.Close()
@@ -123,7 +123,7 @@ func oneStream(t *testing.T, program string) {
 	create(t, n, "x")
 	second.Wait(1, "newEvent")
 	if got := second.Events("replaced"); len(got) != 0 {
-		t.Errorf("the newer stream got %v", got)
+		t.Errorf("the newer stream got %v, want it not replaced", got)
 	}
 }
 
@@ -198,7 +198,7 @@ func start(t *testing.T, program string) {
 		cmd.Env = append(os.Environ(), secretName+"="+tc.secret)
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), tc.want) {
-			t.Errorf("secret %q, %s: %v, %s", tc.secret, tc.flag, err, out)
+			t.Errorf("secret %q, %s: %v, %s, want exit code 2 and %q", tc.secret, tc.flag, err, out, tc.want)
 		}
 		if tc.flag == "--admin=off" && strings.Count(string(out), "\n") != 1 {
 			t.Errorf("secret %q: more than a sentence: %s", tc.secret, out)
@@ -207,6 +207,6 @@ func start(t *testing.T, program string) {
 	help := exec.CommandContext(t.Context(), program, "--help")
 	help.Env = append(os.Environ(), secretName+"=")
 	if out, err := help.CombinedOutput(); err != nil || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), "(default 30s)") {
-		t.Errorf("help: %v, %s", err, out)
+		t.Errorf("help: %v, %s, want a default of 30s in it", err, out)
 	}
 }

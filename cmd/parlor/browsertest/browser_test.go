@@ -26,10 +26,10 @@ func (b *browser) newWindow() *browser {
 	return &browser{Tab: b.of.NewTab("about:blank"), t: b.t, of: b.of}
 }
 
-// calm ends the test if there was an error in the window, or if the browser has logged anything
+// wantNoErrors ends the test if there was an error in the window, or if the browser has logged anything
 // that is not allowed since the last call.
-func (b *browser) calm(allowed ...string) {
+func (b *browser) wantNoErrors(allowed ...string) {
 	b.t.Helper()
-	b.Calm()
-	b.Quiet(allowed...)
+	b.WantNoPageErrors()
+	b.WantNoConsoleErrors(allowed...)
 }

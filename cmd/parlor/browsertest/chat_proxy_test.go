@@ -57,7 +57,7 @@ func TestChatThroughBadProxy(t *testing.T) {
 	b.say("once")
 	wait.Until(t, "the message is sent twice", func() bool { return proxy.published.Load() == 2 })
 	b.say("more")
-	b.untilTalk("Ada: once", "Ada: more")
+	b.untilChat("Ada: once", "Ada: more")
 
 	// An EventSource that gets an error does not reconnect. The page must reconnect by itself, and
 	// continue with the next message.
@@ -66,6 +66,6 @@ func TestChatThroughBadProxy(t *testing.T) {
 	wait.Until(t, "the stream is refused", func() bool { return proxy.refused.Load() > 0 })
 	s.Publish("lobby", `{"message":"missed","from":"Grace"}`)
 	proxy.refuse.Store(false)
-	b.untilTalk("Ada: once", "Ada: more", "Grace: missed")
-	b.calm("502", "net::ERR_", "has been blocked by CORS policy")
+	b.untilChat("Ada: once", "Ada: more", "Grace: missed")
+	b.wantNoErrors("502", "net::ERR_", "has been blocked by CORS policy")
 }

@@ -16,7 +16,7 @@ func startChat(t *testing.T, parlor string) string {
 		t.Fatal(err)
 	}
 	chat := proctest.Start(t, proctest.Command(t, path, "--listen", "127.0.0.1:0", "--parlor", parlor))
-	return chat.Says(`^open (\S+)\n`)
+	return chat.WaitForOutput(`^open (\S+)\n`)
 }
 
 // enter opens the chat in the window and joins a room.
@@ -35,8 +35,8 @@ func (b *browser) say(text string) {
 	b.Click("#say button")
 }
 
-// talk returns the messages in the window, one in each line.
-func (b *browser) talk() string {
+// chatText returns the messages in the window, one in each line.
+func (b *browser) chatText() string {
 	b.t.Helper()
 	var lines []string
 	b.Run(&lines, `
@@ -45,11 +45,11 @@ func (b *browser) talk() string {
 	return strings.Join(lines, "\n")
 }
 
-// untilTalk waits until the window shows exactly these messages.
-func (b *browser) untilTalk(lines ...string) {
+// untilChat waits until the window shows exactly these messages.
+func (b *browser) untilChat(lines ...string) {
 	b.t.Helper()
 	b.Until(`document.querySelectorAll("#messages li:not(.divider)").length >= arguments[0]`, len(lines))
-	if got, want := b.talk(), strings.Join(lines, "\n"); got != want {
+	if got, want := b.chatText(), strings.Join(lines, "\n"); got != want {
 		b.t.Fatalf("the chat shows\n%s\nwant\n%s", got, want)
 	}
 }
@@ -65,11 +65,11 @@ func TestChat(t *testing.T) {
 	grace.UntilText("#here", "2 here")
 
 	grace.say("Hello, Ada")
-	ada.untilTalk("Grace: Hello, Ada")
+	ada.untilChat("Grace: Hello, Ada")
 	ada.say(hostile)
-	grace.untilTalk("Grace: Hello, Ada", "Ada: "+hostile)
+	grace.untilChat("Grace: Hello, Ada", "Ada: "+hostile)
 	grace.showsAsText("#messages")
-	grace.calm()
+	grace.wantNoErrors()
 
 	// Both users send messages while the server is down. No message may be lost or appear twice,
 	// and the messages of each user must stay in order.
@@ -80,14 +80,14 @@ func TestChat(t *testing.T) {
 	grace.Until(`document.querySelectorAll("#unsent li").length === 2`)
 	s.Run()
 	want := []string{"Grace: Hello, Ada", "Ada: " + hostile, "Grace: Are you there?", "Grace: Hello?"}
-	grace.untilTalk(want...)
+	grace.untilChat(want...)
 	grace.Until(`document.querySelectorAll("#unsent li").length === 0`)
-	ada.untilTalk(want...)
-	ada.calm("net::ERR_")
+	ada.untilChat(want...)
+	ada.wantNoErrors("net::ERR_")
 
 	// After a reload, the page must show the same messages.
 	ada.Run(nil, "location.reload();")
-	ada.untilTalk(want...)
+	ada.untilChat(want...)
 	ada.Click("#leave")
 	s.WaitForStreams("lobby", 1)
 }
@@ -100,7 +100,7 @@ func TestChatMissesMessages(t *testing.T) {
 	s := startServer(t, "--history", "2")
 	b.enter(startChat(t, s.URL("")), "lobby", "Ada")
 	b.say("1")
-	b.untilTalk("Ada: 1")
+	b.untilChat("Ada: 1")
 	s.Kill()
 	s.RunHidden(func(s *nodetest.Node) {
 		for _, object := range []string{`{"message":"2"}`, `{"message":"3"}`, `{"message":"4","from":"Grace"}`} {
@@ -108,7 +108,7 @@ func TestChatMissesMessages(t *testing.T) {
 		}
 	})
 	s.Run()
-	b.untilTalk("Ada: 1", "somebody: 3", "Grace: 4")
+	b.untilChat("Ada: 1", "somebody: 3", "Grace: 4")
 	b.UntilText(".divider", "1 earlier message is no longer kept")
 
 	s.Kill()
@@ -116,8 +116,8 @@ func TestChatMissesMessages(t *testing.T) {
 	s.RunHidden(func(s *nodetest.Node) { publishEvent(s, "lobby", "", `{"message":"anew","from":"Grace"}`) })
 	s.Run()
 	b.UntilText(".divider", "The room starts again here")
-	b.untilTalk("Grace: anew")
-	b.calm("net::ERR_")
+	b.untilChat("Grace: anew")
+	b.wantNoErrors("net::ERR_")
 }
 
 func TestChatSaysWhatIsRefused(t *testing.T) {
@@ -129,6 +129,6 @@ func TestChatSaysWhatIsRefused(t *testing.T) {
 	b.Click("#say button")
 	b.Until(`document.querySelector("#unsent .failed")?.title.includes("larger")`)
 	b.say("short")
-	b.untilTalk("Ada: short")
-	b.calm("413")
+	b.untilChat("Ada: short")
+	b.wantNoErrors("413")
 }

@@ -19,7 +19,7 @@ func TestEventSourceAndCluster(t *testing.T) {
 	room := cluster.RoomOf(owner)
 	b.Open(front.URL("/"))
 	b.listen("/connect?room="+room, "broadcast", "gap", "reset", "unavailable")
-	b.untilTurns(1)
+	b.untilStates(1)
 	front.PublishNumbers(room, 1, 3)
 	b.wantNumbers("broadcast", 1, 3)
 
@@ -30,11 +30,11 @@ func TestEventSourceAndCluster(t *testing.T) {
 	events := b.wantNumbers("broadcast", 1, 9)
 	for i, e := range events {
 		if seqOf(e.ID) != i+1 {
-			t.Errorf("message %d has the id %s", i+1, e.ID)
+			t.Errorf("message %d has the id %s, want the same seq", i+1, e.ID)
 		}
 	}
-	if turns := b.untilTurns(1); len(turns) != 1 {
-		t.Errorf("the owner's death was noticed: %q", turns)
+	if states := b.untilStates(1); len(states) != 1 {
+		t.Errorf("after the owner was killed the EventSource was %q, want it open all the time", states)
 	}
 
 	owner.Run()
@@ -45,13 +45,13 @@ func TestEventSourceAndCluster(t *testing.T) {
 	third.PublishNumbers(room, 13, 13)
 	for i, e := range b.wantNumbers("broadcast", 1, 13) {
 		if seqOf(e.ID) != i+1 {
-			t.Errorf("message %d has the id %s", i+1, e.ID)
+			t.Errorf("message %d has the id %s, want the same seq", i+1, e.ID)
 		}
 	}
-	turns := b.untilTurns(3)
-	if turns[1] != "lost" || !strings.HasPrefix(turns[len(turns)-1], "open") {
-		t.Errorf("turns %q", turns)
+	states := b.untilStates(3)
+	if states[1] != "lost" || !strings.HasPrefix(states[len(states)-1], "open") {
+		t.Errorf("after a restart of its node the EventSource was %q, want open, lost, open", states)
 	}
-	b.hasNone("gap", "reset", "unavailable")
-	b.calm("net::ERR_")
+	b.wantNoEvents("gap", "reset", "unavailable")
+	b.wantNoErrors("net::ERR_")
 }

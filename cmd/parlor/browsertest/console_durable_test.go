@@ -29,7 +29,7 @@ func (b *browser) untilData(want ...string) {
 // opens one of text until it is closed.
 func TestConsoleDurableStream(t *testing.T) {
 	t.Parallel()
-	s, b, token := openGuarded(t)
+	s, b, token := openConsoleWithTokens(t)
 	s.Token = token(everything...)
 	send := func(s *nodetest.Node, method, path, contentType, body string, closing bool) {
 		t.Helper()
@@ -49,7 +49,7 @@ func TestConsoleDurableStream(t *testing.T) {
 	b.untilData("3", "two", `{"n":12345678901234567890}`, "Hello World")
 	b.UntilText("#connections", "application/json, 71 bytes")
 	b.UntilText("#code", s.URL("/v1/stream/chats/42?offset=-1&live=sse"))
-	b.Look("console durable stream")
+	b.CheckLayout("console durable stream")
 
 	s.Kill()
 	b.untilState("waiting")
@@ -63,7 +63,7 @@ func TestConsoleDurableStream(t *testing.T) {
 	b.publishes(`{"two`) // which is no JSON, but text
 	b.untilData("one\n" + `{"two`)
 	b.UntilText("#streams", "chats/42jobs/7")
-	b.Look("console durable text")
+	b.CheckLayout("console durable text")
 	send(s, http.MethodPost, "jobs/7", "text/plain", "", true)
 	b.untilState("closed")
 	b.publishes("late")
@@ -77,5 +77,5 @@ func TestConsoleDurableStream(t *testing.T) {
 	b.untilData("ü🎉")
 	b.openStream("it's") // a command with this URL is copied to a shell
 	b.UntilText("#code", "/v1/stream/it%27s'")
-	b.calm("401", "404", "409", "net::ERR_")
+	b.wantNoErrors("401", "404", "409", "net::ERR_")
 }

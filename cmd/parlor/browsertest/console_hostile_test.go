@@ -39,10 +39,10 @@ func TestConsoleRunsNothingItIsSent(t *testing.T) {
 	b.showsAsText("#events")
 	b.Click("#details")
 	if text := b.Text("#events"); !strings.Contains(text, `"__proto__":"<img`) {
-		t.Errorf("the data do not show as they came: %s", text)
+		t.Errorf("the details show %s, want the data unchanged", text)
 	}
 	b.showsAsText("#events")
-	b.calm()
+	b.wantNoErrors()
 }
 
 // showsAsText checks that a place shows the hostile text as text.
@@ -56,6 +56,6 @@ func (b *browser) showsAsText(place string) {
 		const strange = "img, script, iframe, a, u, textarea";
 		return [...document.querySelectorAll(arguments[0])].reduce((n, el) => n + el.querySelectorAll(strange).length, 0);`, place)
 	if made != 0 {
-		b.t.Errorf("%s has %d elements made of what was sent", place, made)
+		b.t.Errorf("%s has %d HTML elements from a message, want none", place, made)
 	}
 }

@@ -82,7 +82,7 @@ func TestConsoleFirstClick(t *testing.T) {
 	b.untilMessages("Soup for table four")
 	b.Run(nil, "history.back();")
 	b.untilMessages("Hello World")
-	b.calm()
+	b.wantNoErrors()
 }
 
 // TestConsoleAsksBeforeItChangesJSON enters text that looks like JSON but is not an object.
@@ -100,7 +100,7 @@ func TestConsoleAsksBeforeItChangesJSON(t *testing.T) {
 	b.untilMessages(`{"n":1}{"n":2}`, `{"n":12345678901234567890}`)
 	b.publishes("12 o'clock")
 	b.untilMessages(`{"n":1}{"n":2}`, `{"n":12345678901234567890}`, "12 o'clock")
-	b.calm()
+	b.wantNoErrors()
 }
 
 // TestConsoleKinds uses a program with its own kind of rooms.
@@ -118,7 +118,7 @@ func TestConsoleKinds(t *testing.T) {
 	b.Run(nil, `document.getElementById("kind").value = "room";`)
 	b.enterRoom("visits")
 	b.untilMessages()
-	b.calm()
+	b.wantNoErrors()
 }
 
 func TestConsoleCountsConnections(t *testing.T) {
@@ -129,7 +129,7 @@ func TestConsoleCountsConnections(t *testing.T) {
 	b.UntilText("#connections", "2 clients")
 	other.Close()
 	b.UntilText("#connections", "1 client")
-	b.calm()
+	b.wantNoErrors()
 }
 
 func TestConsoleComesBack(t *testing.T) {
@@ -157,7 +157,7 @@ func TestConsoleComesBack(t *testing.T) {
 	b.Click("#disconnect") // the button says "Connect" now
 	b.UntilText(`#events [data-kind="gap"]`, "3 messages missing here")
 	b.untilMessages(strings.Fields("1 2 3 7 8 9 10 11 12 13 14 15 16")...)
-	b.calm("net::ERR_")
+	b.wantNoErrors("net::ERR_")
 }
 
 // TestConsoleRoomText checks that the console opens a room for a text that is not a valid name.
@@ -167,7 +167,7 @@ func TestConsoleRoomText(t *testing.T) {
 	b.Write("#room", "Team 7/Café")
 	b.Click("#connect")
 	s.WaitForStreams("Team~207~2FCaf~C3~A9", 1)
-	b.calm()
+	b.wantNoErrors()
 }
 
 // TestConsoleSaysWhatIsRefused checks that the console shows errors of the server.
@@ -182,5 +182,5 @@ func TestConsoleSaysWhatIsRefused(t *testing.T) {
 	b.Click("#connect")
 	b.untilState("failed")
 	b.UntilText("#status", "has the name of one room")
-	b.calm(fmt.Sprint(http.StatusBadRequest))
+	b.wantNoErrors(fmt.Sprint(http.StatusBadRequest))
 }

@@ -14,9 +14,9 @@ import (
 // secret is the key of the tokens in these tests.
 const secret = "a secret for tests, of thirty-two bytes and more"
 
-// openGuarded opens the console of a new server that requires tokens. It returns a function that
+// openConsoleWithTokens opens the console of a new server that requires tokens. It returns a function that
 // makes a token with flags of parlor token.
-func openGuarded(t *testing.T, flags ...string) (*nodetest.Node, *browser, func(flags ...string) string) {
+func openConsoleWithTokens(t *testing.T, flags ...string) (*nodetest.Node, *browser, func(flags ...string) string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "tokens.key")
 	if err := os.WriteFile(file, []byte(secret), 0o600); err != nil {
@@ -46,8 +46,8 @@ func (b *browser) untilNote(state, part string) {
 	b.UntilText("#token-note", part)
 }
 
-// keptNowhere checks that the page does not store the token.
-func (b *browser) keptNowhere(token string) {
+// wantTokenNotStored checks that the page does not store the token.
+func (b *browser) wantTokenNotStored(token string) {
 	b.t.Helper()
 	var places string
 	b.Run(&places, `return JSON.stringify([
@@ -59,7 +59,7 @@ func (b *browser) keptNowhere(token string) {
 		b.t.Errorf("no stream was opened by a ticket: %s", places)
 	}
 	if strings.Contains(places, token) {
-		b.t.Errorf("the token is kept: %s", places)
+		b.t.Errorf("the page stores %s, want it without the token", places)
 	}
 }
 
@@ -81,12 +81,12 @@ func TestConsoleWithoutTokensHidesTheirForm(t *testing.T) {
 	_, b := openConsole(t)
 	b.untilState("open")
 	b.Until(`!document.getElementById("token-form").checkVisibility()`)
-	b.calm()
+	b.wantNoErrors()
 }
 
 func TestConsoleWithToken(t *testing.T) {
 	t.Parallel()
-	s, b, token := openGuarded(t)
+	s, b, token := openConsoleWithTokens(t)
 	b.untilNote("missing", "needs a token")
 	b.Write("#room", "kitchen")
 	b.Click("#connect")
@@ -118,24 +118,24 @@ func TestConsoleWithToken(t *testing.T) {
 	b.untilState("open")
 	b.publishes("back")
 	b.untilMessages("welcome", "back")
-	b.Look("console token")
+	b.CheckLayout("console token")
 
 	b.Click("#token-forget")
 	b.untilNote("missing", "needs a token")
 	b.untilState("failed")
 	b.wantNewTickets(2) // one for the stream that was killed, and one for this stream
-	b.keptNowhere(mine)
+	b.wantTokenNotStored(mine)
 	b.Until(`document.querySelectorAll("#rooms li").length === 0`)
 	b.Run(nil, "location.reload();")
 	b.untilNote("missing", "needs a token") // the page must not remember the token
-	b.calm("401", "net::ERR_")
+	b.wantNoErrors("401", "net::ERR_")
 }
 
 // TestConsoleTokenExpires enters a new token before the first one expires, and lets the second one
 // expire.
 func TestConsoleTokenExpires(t *testing.T) {
 	t.Parallel()
-	s, b, token := openGuarded(t)
+	s, b, token := openConsoleWithTokens(t)
 	b.useToken(token(append(everything, "--ttl", "20s")...))
 	b.enterRoom("kitchen")
 	b.untilNote("expiring", "Enter a newer one")
@@ -158,13 +158,13 @@ func TestConsoleTokenExpires(t *testing.T) {
 	b.useToken(writer)
 	b.untilState("open")
 	b.untilMessages("in time", "late", "meanwhile")
-	b.calm("401")
+	b.wantNoErrors("401")
 }
 
 // TestConsoleReplaced opens two windows for a user who can have only one stream.
 func TestConsoleReplaced(t *testing.T) {
 	t.Parallel()
-	s, older, token := openGuarded(t, "--one-stream-per-user")
+	s, older, token := openConsoleWithTokens(t, "--one-stream-per-user")
 	older.useToken(token(everything...))
 	older.enterRoom("kitchen")
 	newer := older.newWindow()
@@ -173,14 +173,14 @@ func TestConsoleReplaced(t *testing.T) {
 	newer.enterRoom("kitchen")
 	older.untilState("failed")
 	older.UntilText("#status", "Another stream of the same user")
-	older.calm("401")
+	older.wantNoErrors("401")
 }
 
 // TestConsoleTokenGrantsLittle checks that the console shows which rights are missing, and that
 // everything else works.
 func TestConsoleTokenGrantsLittle(t *testing.T) {
 	t.Parallel()
-	_, b, token := openGuarded(t)
+	_, b, token := openConsoleWithTokens(t)
 	b.useToken(token("--subscribe", "kitchen"))
 	b.enterRoom("kitchen")
 	b.UntilText("#rooms-note", "forbidden")
@@ -188,5 +188,5 @@ func TestConsoleTokenGrantsLittle(t *testing.T) {
 	b.UntilText("#publish-result", "forbidden")
 	b.untilState("open")
 	b.untilNote("used", "in use")
-	b.calm("401", "403")
+	b.wantNoErrors("401", "403")
 }

@@ -31,20 +31,20 @@ func TestCrossOrigin(t *testing.T) {
 	b.Open(page)
 	for _, s := range []*nodetest.Node{open, listed} {
 		b.listen(s.URL("/connect?room=a"), "broadcast")
-		b.untilTurns(1)
+		b.untilStates(1)
 		s.PublishNumbers("a", 1, 1)
 		if got := b.post(s.URL("/broadcast?room=a")); !strings.Contains(got, `"success":true`) {
-			t.Errorf("publishing from another origin: %s", got)
+			t.Errorf("publishing from another origin: %s, want success", got)
 		}
 		b.wantNumbers("broadcast", 1, 2)
 	}
-	b.calm()
+	b.wantNoErrors()
 	b.listen(closed.URL("/connect?room=a"), "broadcast")
-	if turns := b.untilTurns(1); turns[0] != "closed" {
-		t.Errorf("an origin that is not listed: %q", turns)
+	if states := b.untilStates(1); states[0] != "closed" {
+		t.Errorf("the stream from an origin that is not listed was %q, want closed", states)
 	}
 	if got := b.post(closed.URL("/broadcast?room=a")); !strings.Contains(got, "Failed to fetch") {
-		t.Errorf("publishing from an origin that is not listed: %s", got)
+		t.Errorf("publishing from an origin that is not listed: %s, want it to fail", got)
 	}
 	closed.WaitForStreams("a", 0)
 }

@@ -14,7 +14,7 @@ import (
 // once.
 func TestEventSourceResumesDurableStream(t *testing.T) {
 	t.Parallel()
-	s, b, token := openGuarded(t)
+	s, b, token := openConsoleWithTokens(t)
 	s.Token = token(everything...)
 	path := "/v1/stream/chats/42"
 	send := func(n *nodetest.Node, method, body string) {
@@ -47,5 +47,5 @@ func TestEventSourceResumesDurableStream(t *testing.T) {
 			t.Errorf("the id of %s is %q, want the offset", e.Data, e.ID)
 		}
 	}
-	b.calm("401", "net::ERR_")
+	b.wantNoErrors("401", "net::ERR_")
 }

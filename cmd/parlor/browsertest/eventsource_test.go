@@ -10,11 +10,11 @@ func TestEventSourceByName(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t, "--update", "200ms")
 	b.listen("/connect?room=a", "message", "update", "broadcast", "order")
-	if turns := b.untilTurns(1); turns[0] != "open after 0" {
-		t.Errorf("the first turn is %q: the stream has to be open before anything is published", turns[0])
+	if states := b.untilStates(1); states[0] != "open after 0" {
+		t.Errorf("the first state is %q, want open before any event", states[0])
 	}
 	if got := b.events("message", 1); got[0].Data != "Connected to SSE stream" {
-		t.Errorf("greeting: %+v", got[0])
+		t.Errorf("the first event is %+v, want the greeting", got[0])
 	}
 	var update struct {
 		Timestamp       string
@@ -25,7 +25,7 @@ func TestEventSourceByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	if update.ConnectionCount != 1 || len(update.DurableObjectID) != 64 || !strings.HasSuffix(update.Timestamp, "Z") {
-		t.Errorf("update: %+v", update)
+		t.Errorf("the first update is %+v, want one connection, an object id and a time in UTC", update)
 	}
 	id := publishEvent(s, "a", "", `{"message":"Hello\nWorld ü","timestamp":"now"}`)
 	want := event{Event: "broadcast", ID: id, Data: `{"message":"Hello\nWorld ü","timestamp":"now"}`}
@@ -36,7 +36,7 @@ func TestEventSourceByName(t *testing.T) {
 	if got := b.events("order", 1); got[0].ID != id {
 		t.Errorf("got %+v, want id %s", got[0], id)
 	}
-	b.calm()
+	b.wantNoErrors()
 }
 
 // TestEventSourceOnMessage uses only onmessage, and parses each message as JSON.
@@ -48,10 +48,10 @@ func TestEventSourceOnMessage(t *testing.T) {
 	b.wantNumbers("message", 1, 2)
 	s.PublishNumbers("global", 3, 4)
 	b.wantNumbers("message", 1, 4)
-	b.calm()
+	b.wantNoErrors()
 }
 
-func TestEventSourceHearsHeartbeats(t *testing.T) {
+func TestEventSourceGetsHeartbeats(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t, "--update", "0", "--heartbeat", "1s")
 	id := publishEvent(s, "a", "", `{"n":1}`)
@@ -59,5 +59,5 @@ func TestEventSourceHearsHeartbeats(t *testing.T) {
 	if got := b.events("heartbeat", 2); got[1].ID != id {
 		t.Errorf("heartbeat %+v, want it to keep the id %s", got[1], id)
 	}
-	b.calm()
+	b.wantNoErrors()
 }

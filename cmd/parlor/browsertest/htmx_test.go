@@ -43,5 +43,5 @@ func TestHTMX(t *testing.T) {
 	b.Open(site.URL)
 	s.Publish("lobby", `{"message":"<b>bold</b>"}`)
 	b.Until(`[...document.querySelectorAll("ul > li")].map((li) => li.textContent).join() === "Hello World,<b>bold</b>"`)
-	b.Calm()
+	b.WantNoPageErrors()
 }

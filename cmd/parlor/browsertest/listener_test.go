@@ -12,13 +12,13 @@ import (
 const listenScript = `
 const [url, names] = arguments;
 window.got = [];
-window.turns = [];
+window.states = [];
 window.source = new EventSource(url);
 for (const name of names) {
   source.addEventListener(name, (e) => got.push({ event: e.type, id: e.lastEventId, data: e.data }));
 }
-source.onopen = () => turns.push("open after " + got.length);
-source.onerror = () => turns.push(source.readyState === EventSource.CLOSED ? "closed" : "lost");
+source.onopen = () => states.push("open after " + got.length);
+source.onerror = () => states.push(source.readyState === EventSource.CLOSED ? "closed" : "lost");
 `
 
 // event is an event in the page.
@@ -42,14 +42,14 @@ func (b *browser) events(name string, n int) []event {
 	return events
 }
 
-// untilTurns waits until the EventSource has changed its state n times, and returns the states:
+// untilStates waits until the EventSource has changed its state n times, and returns the states:
 // open, lost or closed.
-func (b *browser) untilTurns(n int) []string {
+func (b *browser) untilStates(n int) []string {
 	b.t.Helper()
-	b.Until(`window.turns.length >= arguments[0]`, n)
-	var turns []string
-	b.Run(&turns, "return window.turns;")
-	return turns
+	b.Until(`window.states.length >= arguments[0]`, n)
+	var states []string
+	b.Run(&states, "return window.states;")
+	return states
 }
 
 // numbers returns the numbers in the events of PublishNumbers, and checks that their ids rise.
@@ -65,7 +65,7 @@ func (b *browser) numbers(events []event) string {
 		out = append(out, fmt.Sprint(data.N))
 		var epoch, seq uint64
 		if _, err := fmt.Sscanf(e.ID, "%d-%d", &epoch, &seq); err != nil || epoch < lastEpoch || seq <= lastSeq {
-			b.t.Errorf("id %q follows %d-%d", e.ID, lastEpoch, lastSeq)
+			b.t.Errorf("id %q follows %d-%d, want a higher one", e.ID, lastEpoch, lastSeq)
 		}
 		lastEpoch, lastSeq = epoch, seq
 	}

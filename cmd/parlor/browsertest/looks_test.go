@@ -12,7 +12,7 @@ import (
 func TestConsoleLooks(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t, "--update", "500ms")
-	b.Look("console fresh")
+	b.CheckLayout("console fresh")
 	long := strings.Repeat("long-name.", 12)
 	s.Publish("kitchen", `{"message":"Hello World"}`)
 	publishEvent(s, "kitchen", "order", `{"message":"Soup for table four, please; it is hot.","data":{"table":4,"items":["soup","bread"]}}`)
@@ -22,20 +22,20 @@ func TestConsoleLooks(t *testing.T) {
 	s.Publish(long, `{"message":"two\nlines"}`)
 	b.enterRoom(long)
 	b.UntilText("#events", "two\nlines")
-	b.Look("console long name")
+	b.CheckLayout("console long name")
 	b.enterRoom("kitchen")
 	b.UntilText("#events", "Many words")
 	b.Click("#publish")
 	b.UntilText("#publish-result", "Published to ")
-	b.Look("console open")
+	b.CheckLayout("console open")
 	b.Click("#details")
 	b.UntilText(`#events [data-kind="quiet"]`, "×2")
-	b.Look("console details")
+	b.CheckLayout("console details")
 	s.Kill()
 	b.untilState("waiting")
 	b.Click("#publish")
 	b.UntilText("#publish-result", "Publish it again")
-	b.Look("console waiting")
+	b.CheckLayout("console waiting")
 	s.RunHidden(func(s *nodetest.Node) {
 		for range 14 {
 			s.Publish("kitchen", `{"message":"missed"}`)
@@ -43,9 +43,9 @@ func TestConsoleLooks(t *testing.T) {
 	})
 	s.Run()
 	b.Until(`document.querySelector('#events [data-kind="gap"]')`)
-	b.Look("console back")
+	b.CheckLayout("console back")
 	b.Run(nil, `document.querySelector('#events [data-kind="gap"]').scrollIntoView({ block: "center" });`)
-	b.Look("console gap")
+	b.CheckLayout("console gap")
 }
 
 func TestChatLooks(t *testing.T) {
@@ -53,7 +53,7 @@ func TestChatLooks(t *testing.T) {
 	b := newBrowser(t)
 	s := startServer(t)
 	b.Open(startChat(t, s.URL("")))
-	b.Look("chat door")
+	b.CheckLayout("chat door")
 	b.Write("#room", "lobby")
 	b.Write("#name", "Ada")
 	b.Click("#join button")
@@ -67,9 +67,9 @@ func TestChatLooks(t *testing.T) {
 	}
 	b.UntilText("#messages", "wow")
 	b.UntilText("#here", "1 here")
-	b.Look("chat open")
+	b.CheckLayout("chat open")
 	s.Kill()
 	b.Until(`document.getElementById("state").dataset.state === "waiting"`)
 	b.say("Still there?")
-	b.Look("chat waiting")
+	b.CheckLayout("chat waiting")
 }

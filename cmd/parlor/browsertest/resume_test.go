@@ -20,7 +20,7 @@ func TestEventSourceSurvives(t *testing.T) {
 			t.Parallel()
 			s, b := openConsole(t)
 			b.listen("/connect?room=a", "broadcast", "gap", "reset")
-			b.untilTurns(1)
+			b.untilStates(1)
 			s.PublishNumbers("a", 1, 3)
 			b.wantNumbers("broadcast", 1, 3)
 			end(s)
@@ -29,8 +29,8 @@ func TestEventSourceSurvives(t *testing.T) {
 			b.wantNumbers("broadcast", 1, 9)
 			s.PublishNumbers("a", 10, 11)
 			b.wantNumbers("broadcast", 1, 11)
-			b.hasNone("gap", "reset")
-			b.calm("net::ERR_")
+			b.wantNoEvents("gap", "reset")
+			b.wantNoErrors("net::ERR_")
 		})
 	}
 }
@@ -41,19 +41,19 @@ func TestEventSourceSurvivesBeforeAnything(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
 	b.listen("/connect?room=a", "broadcast", "gap", "reset")
-	b.untilTurns(1)
+	b.untilStates(1)
 	s.Kill()
 	s.RunHidden(func(s *nodetest.Node) { s.PublishNumbers("a", 1, 3) })
 	s.Run()
 	b.wantNumbers("broadcast", 1, 3)
-	b.calm("net::ERR_")
+	b.wantNoErrors("net::ERR_")
 }
 
 func TestEventSourceSurvivesWithSeveralRooms(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
 	b.listen("/connect?room=a&room=b", "broadcast", "gap", "reset")
-	b.untilTurns(1)
+	b.untilStates(1)
 	publish := func(s *nodetest.Node, n int) {
 		for _, room := range []string{"a", "b"} {
 			s.PublishNumbers(room, n, n)
@@ -82,15 +82,15 @@ func TestEventSourceSurvivesWithSeveralRooms(t *testing.T) {
 	if counts["a"] != 3 || counts["b"] != 3 {
 		t.Errorf("messages of each room: %v, want 3", counts)
 	}
-	b.hasNone("gap", "reset")
-	b.calm("net::ERR_")
+	b.wantNoEvents("gap", "reset")
+	b.wantNoErrors("net::ERR_")
 }
 
-func TestEventSourceIsToldOfGap(t *testing.T) {
+func TestEventSourceGetsGap(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
 	b.listen("/connect?room=a", "broadcast", "gap", "reset")
-	b.untilTurns(1)
+	b.untilStates(1)
 	s.PublishNumbers("a", 1, 2)
 	b.wantNumbers("broadcast", 1, 2)
 	s.Kill()
@@ -108,10 +108,10 @@ func TestEventSourceIsToldOfGap(t *testing.T) {
 	}
 	events := b.events("broadcast", 12)
 	if got := b.numbers(events); got != "1 2 6 7 8 9 10 11 12 13 14 15" {
-		t.Errorf("got %s", got)
+		t.Errorf("after the restart the page has the numbers %s, want 1, 2, and 6 to 15", got)
 	}
-	b.hasNone("reset")
-	b.calm("net::ERR_")
+	b.wantNoEvents("reset")
+	b.wantNoErrors("net::ERR_")
 }
 
 func TestEventSourceIsReset(t *testing.T) {
@@ -128,18 +128,18 @@ func TestEventSourceIsReset(t *testing.T) {
 			t.Errorf("lastEventId=%s: %+v, want reason %s", id, reset, reason)
 		}
 		b.wantNumbers("broadcast", 3, 12)
-		b.hasNone("gap")
+		b.wantNoEvents("gap")
 		b.Run(nil, "source.close();")
 	}
-	b.calm()
+	b.wantNoErrors()
 }
 
-// hasNone checks that the page has none of these events.
-func (b *browser) hasNone(names ...string) {
+// wantNoEvents checks that the page has none of these events.
+func (b *browser) wantNoEvents(names ...string) {
 	b.t.Helper()
 	for _, name := range names {
 		if got := b.events(name, 0); len(got) > 0 {
-			b.t.Errorf("got %+v", got)
+			b.t.Errorf("the page got %+v, want no such event", got)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (s *stream) append(ctx context.Context, c *client, producer int, last bool)
 	}
 	// 204 means that an earlier attempt had succeeded, although nobody answered it.
 	if a.Status != http.StatusOK && a.Status != http.StatusNoContent || a.Header.Get("Producer-Seq") != strconv.Itoa(r.Seq) {
-		return fmt.Errorf("append %s to %s: %v", r.Data, s.path, a)
+		return fmt.Errorf("append %s to %s: %v, want 200 or 204 with its Producer-Seq", r.Data, s.path, a)
 	}
 	s.sent[producer]++
 	return nil
@@ -170,7 +170,7 @@ func (s *stream) check(t *testing.T, members []*nodetest.Node) {
 			return n.Append(ctx, s.appending(1, s.sent[1]))
 		})
 		if err != nil || a.Status != http.StatusConflict || a.Header.Get(durable.HeaderClosed) != "true" {
-			t.Errorf("%s: an append to the closed stream at %s: %v %v", s.path, n.Name, a, err)
+			t.Errorf("%s: an append to the closed stream at %s: %v %v, want 409 with Stream-Closed", s.path, n.Name, a, err)
 		}
 	}
 	t.Logf("%s has %d messages", s.path, len(all))

@@ -85,7 +85,7 @@ func (c *protocolClient) check(t *testing.T, all []*nodetest.Node) {
 	}
 	var lists [][]int
 	if err := json.Unmarshal([]byte(c.Stdout.String()), &lists); err != nil || len(lists) != 3 {
-		t.Fatalf("%s: the client wrote %s: %v", c.path, c.Said(), err)
+		t.Fatalf("%s: the client wrote %s: %v, want three lists", c.path, c.Said(), err)
 	}
 	for _, n := range all {
 		got, err := read[int](t.Context(), newClient(n), c.path, nodes.CatchUp)

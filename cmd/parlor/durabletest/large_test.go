@@ -15,7 +15,7 @@ import (
 func TestTooLargeAppend(t *testing.T) {
 	n := nodetest.Start(t, parlor, "serve")
 	if a, err := n.CreateDurable(wait.Context(t), "large", "application/octet-stream"); err != nil || a.Status != http.StatusCreated {
-		t.Fatalf("create: %v %v", a, err)
+		t.Fatalf("create: %v %v, want 201", a, err)
 	}
 	large := nodes.Append{Path: "large", Type: "application/octet-stream", Producer: "p", Data: bytes.Repeat([]byte("x"), 10<<20)}
 	for i := range 20 {

@@ -90,7 +90,7 @@ func (c *client) get(t *testing.T, method, path, body string) string {
 		return n.Ask(ctx, method, path, "", body)
 	})
 	if err != nil || a.Status/100 != 2 {
-		t.Fatalf("%s %s: %v, %v", method, path, a, err)
+		t.Fatalf("%s %s: %v, %v, want success", method, path, a, err)
 	}
 	return string(a.Body)
 }
@@ -112,6 +112,6 @@ func (c *client) report(t *testing.T, path, token string, w wake) {
 		return worker.Ask(ctx, http.MethodPost, path, w.Wake, string(body))
 	})
 	if err != nil || string(a.Body) != `{"next_wake":false,"ok":true}`+"\n" {
-		t.Errorf("POST %s: %v, %v", path, a, err)
+		t.Errorf("POST %s: %v, %v, want ok without a next wake", path, a, err)
 	}
 }

@@ -18,8 +18,8 @@ var bearers = []string{
 	"Authorization: Bearer TOKEN\r\nHost: TOKEN", "Authorization: Bearer TOKEN\r\nX: " + strings.Repeat("TOKEN", 60),
 }
 
-// asked are the routes that get requests with a token, each with a method.
-var asked = []string{
+// canaryRoutes are the routes that get requests with a token, each with a method.
+var canaryRoutes = []string{
 	"GET /", "GET /connect?room=a", "GET /connect?room=a&presence=on", "GET /connect?room=b&room=c", "GET /events?room=a", "HEAD /connect?room=a",
 	"GET /connect?room=%zz", "GET /connect?room=a&replay=x", "GET /rooms", "POST /rooms", "GET /rooms/a", "GET /rooms/a/history",
 	"GET /rooms/a/subscribers", "DELETE /rooms/a/subscribers/nobody", "GET /rooms/a/fetch", "PUT /rooms/a/fetch/x?y=z", "GET /rooms/%00",
@@ -43,7 +43,7 @@ var malformed = []string{
 // canaries returns all requests, with the token in them.
 func canaries(token string) []string {
 	var all []string
-	for _, ask := range asked {
+	for _, ask := range canaryRoutes {
 		body := ""
 		if strings.HasPrefix(ask, "POST /broadcast") {
 			body = `{"heard":"marker"}`
@@ -71,12 +71,12 @@ func canaries(token string) []string {
 	return all
 }
 
-// hearing is how long pour waits for more of an answer. Streams do not end, and some requests get
+// answerTimeout is how long sendRaw waits for more of an answer. Streams do not end, and some requests get
 // no answer.
-const hearing = 5 * time.Millisecond
+const answerTimeout = 5 * time.Millisecond
 
-// pour sends bytes and returns the answer.
-func pour(t *testing.T, dial dialer, raw string) []byte {
+// sendRaw sends bytes and returns the answer.
+func sendRaw(t *testing.T, dial dialer, raw string) []byte {
 	t.Helper()
 	conn, err := dial()
 	if err != nil {
@@ -85,7 +85,7 @@ func pour(t *testing.T, dial dialer, raw string) []byte {
 	defer conn.Close()
 	_, _ = io.WriteString(conn, raw) // the server may close the connection before
 	var all []byte
-	for buf, wait := make([]byte, 32<<10), 20*hearing; ; wait = hearing {
+	for buf, wait := make([]byte, 32<<10), 20*answerTimeout; ; wait = answerTimeout {
 		_ = conn.SetReadDeadline(time.Now().Add(wait))
 		n, err := conn.Read(buf)
 		if all = append(all, buf[:n]...); err != nil {

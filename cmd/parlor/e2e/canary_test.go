@@ -21,13 +21,13 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// notebook is a webhook's endpoint that stores all requests.
-type notebook struct{ proctest.Output }
+// requestLog is a webhook's endpoint that stores all requests.
+type requestLog struct{ proctest.Output }
 
-func (n *notebook) ServeHTTP(_ http.ResponseWriter, r *http.Request) { _ = r.Write(n) }
+func (n *requestLog) ServeHTTP(_ http.ResponseWriter, r *http.Request) { _ = r.Write(n) }
 
-// talkative starts a server that sends as much as possible to Kafka, to a webhook and to its log.
-func (is *issuer) talkative() (s *nodetest.Node, cluster *kfake.Cluster, hooks *notebook) {
+// startWithSinks starts a server that sends as much as possible to Kafka, to a webhook and to its log.
+func (is *issuer) startWithSinks() (s *nodetest.Node, cluster *kfake.Cluster, hooks *requestLog) {
 	t := is.t
 	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "out"))
@@ -35,7 +35,7 @@ func (is *issuer) talkative() (s *nodetest.Node, cluster *kfake.Cluster, hooks *
 		t.Fatal(err)
 	}
 	t.Cleanup(cluster.Close)
-	hooks = new(notebook)
+	hooks = new(requestLog)
 	endpoint := httptest.NewServer(hooks)
 	t.Cleanup(endpoint.Close)
 	key := filepath.Join(t.TempDir(), "webhook.key")
@@ -66,18 +66,18 @@ func (is *issuer) marked() map[string]string {
 func TestCanary(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	s, kafka, hooks := is.talkative()
+	s, kafka, hooks := is.startWithSinks()
 	tokens := is.marked()
 	good := tokens["good"]
 	ending := s.Open("/connect?room=a&token=" + tokens["brief"])
 	var answers bytes.Buffer
 	for _, token := range tokens {
 		for _, raw := range canaries(token) {
-			answers.Write(pour(t, s.Dial, raw))
+			answers.Write(sendRaw(t, s.Dial, raw))
 		}
 	}
 	for _, raw := range canaries(good) {
-		answers.Write(pour(t, tcp(s.Admin), raw))
+		answers.Write(sendRaw(t, tcp(s.Admin), raw))
 	}
 	live := s.Open("/connect?room=a&presence=on&token=" + good)
 	s.Open("/connect?room=a&ticket=" + newTicket(s, "a", good)).Close()
@@ -87,7 +87,7 @@ func TestCanary(t *testing.T) {
 		fmt.Fprintf(&answers, "%s %s\n", e.Name, e.Data)
 	}
 	ending.Rest()
-	wait.Until(t, "the webhook is told", func() bool { return strings.Contains(hooks.String(), `"room":"a"`) })
+	wait.Until(t, "the webhook gets an event", func() bool { return strings.Contains(hooks.String(), `"room":"a"`) })
 
 	// Each place has a sign, a text that must be found there. Otherwise the search would prove
 	// nothing.
@@ -97,13 +97,13 @@ func TestCanary(t *testing.T) {
 		{"webhooks", `"room":"a"`, hooks.String()},
 	}
 	s.Kill()
-	places = append(places, place{"disk", "marker", everyByte(t, s.Data)})
+	places = append(places, place{"disk", "marker", readAllFiles(t, s.Data)})
 	killed := s.Process
 	s.Run()
 	s.Open("/connect?room=a&ticket=" + unused).Message()
 	places = append(places, place{"admin, later", "goroutine ", adminPages(t, s)})
 	s.End()
-	places = append(places, place{"disk", "marker", everyByte(t, s.Data)},
+	places = append(places, place{"disk", "marker", readAllFiles(t, s.Data)},
 		place{"log", "serving", killed.Said() + s.Said()})
 	for _, p := range places {
 		if !strings.Contains(p.text, p.sign) {
@@ -128,7 +128,7 @@ func (p place) checkUnseen(t *testing.T, name, token string) {
 	}
 	for _, secret := range secrets {
 		if i := strings.Index(p.text, secret); i >= 0 {
-			t.Errorf("%s: of the %s token there is …%q…", p.name, name, p.text[max(0, i-150):min(len(p.text), i+100)])
+			t.Errorf("%s: found a part of the %s token in …%q…, want none", p.name, name, p.text[max(0, i-150):min(len(p.text), i+100)])
 		}
 	}
 }
@@ -165,8 +165,8 @@ func records(t *testing.T, cluster *kfake.Cluster, last string) string {
 	return all.String()
 }
 
-// everyByte returns the names and the contents of all files in a directory.
-func everyByte(t *testing.T, dir string) string {
+// readAllFiles returns the names and the contents of all files in a directory.
+func readAllFiles(t *testing.T, dir string) string {
 	t.Helper()
 	var all strings.Builder
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

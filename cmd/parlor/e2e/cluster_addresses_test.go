@@ -32,7 +32,7 @@ func publishEverywhere(c *nodetest.Cluster) {
 		room := c.RoomOf(owner)
 		for i, n := range c.Nodes {
 			if r := n.Publish(room, `{}`); position(c.T, r.ID).Seq != uint64(i+1) {
-				c.T.Errorf("%s, which %s owns, has %s as message %d", room, owner.Name, r.ID, i+1)
+				c.T.Errorf("publish to %s, which %s owns: got %s, want seq %d", room, owner.Name, r.ID, i+1)
 			}
 		}
 	}
@@ -49,15 +49,15 @@ func TestClusterBehindNAT(t *testing.T) {
 	own := []string{"--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"}
 	p := proctest.Start(t, proctest.Command(t, "unshare", append(own, "sh", "testdata/nat.sh", binary, t.TempDir())...))
 	if state := p.Wait(); state.ExitCode() != 0 {
-		t.Fatalf("ended with %v: %s", state, p.Stderr.String())
+		t.Fatalf("nat.sh ended with %v, want 0: %s", state, p.Stderr.String())
 	}
 	ids := p.Stdout.Lines()
 	if len(ids) != 3 {
-		t.Fatalf("the ids of three messages are %q", ids)
+		t.Fatalf("nat.sh printed %q, want three ids", ids)
 	}
 	for i, id := range ids {
 		if at := position(t, id); at.Seq != uint64(i+1) {
-			t.Errorf("message %d is %s", i+1, id)
+			t.Errorf("message %d is %s, want the same seq", i+1, id)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestClusterMemberAlone(t *testing.T) {
 
 	p := parlor(t, "serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", n1.Data)
 	if code, said := p.Wait().ExitCode(), p.Stderr.String(); code != cli.ExitUsage || !strings.Contains(said, "set --cluster") {
-		t.Fatalf("n1 ended with %d and said %s", code, said)
+		t.Fatalf("start n1 alone: got exit code %d and %s, want a usage error that names --cluster", code, said)
 	}
 
 	c.WaitStable()

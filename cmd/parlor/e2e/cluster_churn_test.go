@@ -28,7 +28,7 @@ func TestClusterChurn(t *testing.T) {
 	}
 	l := startLoad(c, "a", "load")
 	for range churnRounds {
-		l.flows(t, 10)
+		l.waitForMore(t, 10)
 		n := c.Nodes[rand.IntN(len(c.Nodes))]
 		what := rand.IntN(4)
 		if what > 0 {
@@ -42,23 +42,23 @@ func TestClusterChurn(t *testing.T) {
 		case 1:
 			t.Logf("%s is killed", n.Name)
 			n.Kill()
-			l.flows(t, 1)
+			l.waitForMore(t, 1)
 			n.Run()
 		case 2:
-			t.Logf("%s stands still", n.Name)
+			t.Logf("%s is frozen", n.Name)
 			n.Freeze()
-			l.flows(t, 1)
+			l.waitForMore(t, 1)
 			n.Thaw()
 		case 3:
 			t.Logf("%s stops, and is killed while it does", n.Name)
 			n.Interrupt(syscall.SIGTERM)
-			l.flows(t, 1)
+			l.waitForMore(t, 1)
 			_ = n.Cmd.Process.Kill() // it may have ended already
 			n.Wait()
 			n.Run()
 		}
 	}
-	l.flows(t, 10)
+	l.waitForMore(t, 10)
 	c.WaitStable()
 	l.finish(c, readers...)
 }
@@ -87,7 +87,7 @@ func TestClusterRetries(t *testing.T) {
 		for key, was := range first {
 			for _, n := range c.Serving() {
 				if is := post(n, key); !is.Duplicate || is.ID != was.ID || string(is.Data) != string(was.Data) {
-					t.Errorf("round %d: %s at %s: got %+v, was %+v", round, key, n.Name, is, was)
+					t.Errorf("round %d: publish %s again at %s: got %+v, want a duplicate of %+v", round, key, n.Name, is, was)
 				}
 			}
 		}

@@ -20,15 +20,15 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// chains checks the events of a stream on several rooms, from their first messages on.
-type chains struct {
+// roomOrders checks the events of a stream on several rooms, from their first messages on.
+type roomOrders struct {
 	rooms []string // in the order of the URL
 	of    map[string]*nodes.Order
 	data  map[string]string // data of every message, by room and id
 }
 
-func newChains(rooms ...string) *chains {
-	c := &chains{rooms: rooms, of: make(map[string]*nodes.Order), data: make(map[string]string)}
+func newRoomOrders(rooms ...string) *roomOrders {
+	c := &roomOrders{rooms: rooms, of: make(map[string]*nodes.Order), data: make(map[string]string)}
 	for _, room := range rooms {
 		c.of[room] = &nodes.Order{Known: true}
 	}
@@ -36,11 +36,11 @@ func newChains(rooms ...string) *chains {
 }
 
 // path returns the target of a stream on the rooms.
-func (c *chains) path() string { return "/connect?room=" + strings.Join(c.rooms, "&room=") }
+func (c *roomOrders) path() string { return "/connect?room=" + strings.Join(c.rooms, "&room=") }
 
 // take checks the next event. A bookmark must equal the positions of the stream. If it were ahead,
 // a client that reconnects with it would miss messages without noticing.
-func (c *chains) take(e sse.Event) error {
+func (c *roomOrders) take(e sse.Event) error {
 	room := c.rooms[0]
 	switch {
 	case string(e.Data) == nodetest.Greeting || e.Name == "update" || e.Name == "heartbeat":
@@ -55,7 +55,7 @@ func (c *chains) take(e sse.Event) error {
 			Data     json.RawMessage
 		}
 		if err := json.Unmarshal(e.Data, &m); err != nil || e.ID != "" {
-			return fmt.Errorf("%s with the id %q, which is one room's, or %w", e.Name, e.ID, err)
+			return fmt.Errorf("got %s with the id %q, want JSON without an id: %v", e.Name, e.ID, err)
 		}
 		if room, e.ID = m.Room, m.ID; e.Name != "gap" {
 			e.Data = m.Data
@@ -74,11 +74,11 @@ func (c *chains) take(e sse.Event) error {
 	return nil
 }
 
-func (c *chains) takeBookmark(id string) error {
+func (c *roomOrders) takeBookmark(id string) error {
 	_, list, _ := strings.Cut(id, ":")
 	parts := strings.Split(list, ",")
 	if len(parts) != len(c.rooms) {
-		return fmt.Errorf("bookmark %q of %d rooms", id, len(c.rooms))
+		return fmt.Errorf("got bookmark %q, want one for %d rooms", id, len(c.rooms))
 	}
 	for i, part := range parts {
 		at, err := persistence.ParsePosition(part)
@@ -91,7 +91,7 @@ func (c *chains) takeBookmark(id string) error {
 
 // reached reports whether the stream has received these messages. Rooms that it does not follow are
 // ignored.
-func (c *chains) reached(last map[string]string) bool {
+func (c *roomOrders) reached(last map[string]string) bool {
 	for room, id := range last {
 		if of := c.of[room]; of != nil && of.Last.String() != id {
 			return false
@@ -104,7 +104,7 @@ func (c *chains) reached(last map[string]string) bool {
 // end, a gap or a repeated message. When the node goes away, the follower reconnects to another
 // node with its last id.
 type follower struct {
-	*chains
+	*roomOrders
 	cluster *nodetest.Cluster
 	target  string
 	at      int  // index of the node
@@ -126,7 +126,7 @@ type follower struct {
 // the format "roam" the follower reconnects again and again.
 func follow(c *nodetest.Cluster, n *nodetest.Node, format string, rooms ...string) *follower {
 	c.T.Helper()
-	r := &follower{chains: newChains(rooms...), cluster: c, at: slices.Index(c.Nodes, n), done: make(chan struct{}), marked: make(map[string]nodes.Order)}
+	r := &follower{roomOrders: newRoomOrders(rooms...), cluster: c, at: slices.Index(c.Nodes, n), done: make(chan struct{}), marked: make(map[string]nodes.Order)}
 	r.target, r.roams = r.path(), format == "roam"
 	if format == "plain" {
 		r.target += "&format=plain"
@@ -140,7 +140,7 @@ func follow(c *nodetest.Cluster, n *nodetest.Node, format string, rooms ...strin
 	wait.Until(c.T, "a stream is open at "+n.Name, func() bool {
 		select {
 		case <-r.done:
-			return true // reaches reports the error
+			return true // waitFor reports the error
 		default:
 		}
 		r.mu.Lock()
@@ -227,16 +227,16 @@ func (r *follower) connect() (*nodetest.Stream, *nodetest.Node, int64, error) {
 	return nil, nil, 0, fmt.Errorf("no stream for %v", wait.Timeout)
 }
 
-// lookUp is how often a follower checks its goal while no event arrives. Streams in plain format
+// goalInterval is how often a follower checks its goal while no event arrives. Streams in plain format
 // have no updates.
-const lookUp = 200 * time.Millisecond
+const goalInterval = 200 * time.Millisecond
 
 // read reads one stream until the goal is reached.
 func (r *follower) read(st *nodetest.Stream, node *nodetest.Node, outages int64) error {
 	quiet, came, stays := time.Now(), r.id, 1+rand.IntN(12)
 	begun := false
 	for count := 0; ; count++ {
-		e, err := st.Next(time.Now().Add(lookUp))
+		e, err := st.Next(time.Now().Add(goalInterval))
 		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(quiet) < wait.Timeout {
 			if r.ended() {
 				return nil
@@ -255,7 +255,7 @@ func (r *follower) read(st *nodetest.Stream, node *nodetest.Node, outages int64)
 		}
 		begun = true
 		if err = r.take(e); err == nil && e.Name == "gap" {
-			err = fmt.Errorf("gap %s", e.Data)
+			err = fmt.Errorf("got gap %s, want all messages", e.Data)
 		}
 		if err != nil {
 			return fmt.Errorf("stream %d, at %s, event %d, came back with %q: %w", r.streams, node.Name, count, came, err)
@@ -280,9 +280,9 @@ func (r *follower) ended() bool {
 	return goal != nil && r.reached(goal)
 }
 
-// reaches waits until the follower has received these messages, which are the last ones of their
+// waitFor waits until the follower has received these messages, which are the last ones of their
 // rooms.
-func (r *follower) reaches(last map[string]string) {
+func (r *follower) waitFor(last map[string]string) {
 	r.cluster.T.Helper()
 	r.mu.Lock()
 	r.goal = last
@@ -297,8 +297,8 @@ func (r *follower) reaches(last map[string]string) {
 	}
 }
 
-// everything returns all messages of a room, in order.
-func (r *follower) everything(room string) []nodetest.Message {
+// messages returns all messages of a room, in order.
+func (r *follower) messages(room string) []nodetest.Message {
 	var all []nodetest.Message
 	for id, data := range r.data {
 		if at, ok := strings.CutPrefix(id, room); ok {

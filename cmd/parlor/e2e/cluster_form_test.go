@@ -59,16 +59,16 @@ func TestClusterRefuses(t *testing.T) {
 		"another replica count": {[]string{"--replicas", "2"}, []string{"2", "3", "replicas"}},
 		"another history":       {[]string{"--history", "10"}, []string{"10", "1000", "history"}},
 	} {
-		stranger := outsiderArgs(c, append([]string{"--gossip-key-file", key}, tc.flags...)...)
-		p := parlor(t, stranger...)
+		outsider := outsiderArgs(c, append([]string{"--gossip-key-file", key}, tc.flags...)...)
+		p := parlor(t, outsider...)
 		code, said := p.Wait().ExitCode(), p.Stderr.Lines()
 		last := said[len(said)-1]
 		if code == 0 {
-			t.Errorf("%s: the stranger ended with 0, want another exit code", name)
+			t.Errorf("%s: the outsider ended with 0, want another exit code", name)
 		}
 		for _, part := range tc.says {
 			if !strings.Contains(last, part) {
-				t.Errorf("%s: the last words are %q, without %q", name, last, part)
+				t.Errorf("%s: the log ends with %q, want %q in it", name, last, part)
 			}
 		}
 		t.Logf("%s: %s", name, last)
@@ -84,32 +84,32 @@ func TestClusterRefuses(t *testing.T) {
 			marks[n] = len(n.Stderr.Lines())
 		}
 		p := parlor(t, outsiderArgs(c, flags...)...)
-		wait.Eventually(c.T, name+" is spoken of by both", func() error {
-			if complaint(p.Stderr.Lines()) == "" {
-				return fmt.Errorf("the stranger said nothing of it: %s", p.Stderr.String())
+		wait.Eventually(c.T, name+": both sides log a warning", func() error {
+			if firstWarning(p.Stderr.Lines()) == "" {
+				return fmt.Errorf("the outsider has logged no warning: %s", p.Stderr.String())
 			}
 			for _, n := range c.Nodes {
-				if complaint(n.Stderr.Lines()[marks[n]:]) != "" {
+				if firstWarning(n.Stderr.Lines()[marks[n]:]) != "" {
 					return nil
 				}
 			}
-			return fmt.Errorf("no node said anything of it")
+			return fmt.Errorf("no member has logged a warning")
 		})
-		t.Logf("%s: the stranger: %s", name, complaint(p.Stderr.Lines()))
-		t.Logf("%s: a node: %s", name, complaint(c.Nodes[0].Stderr.Lines()[marks[c.Nodes[0]]:]))
+		t.Logf("%s: the outsider: %s", name, firstWarning(p.Stderr.Lines()))
+		t.Logf("%s: a node: %s", name, firstWarning(c.Nodes[0].Stderr.Lines()[marks[c.Nodes[0]]:]))
 		if strings.Contains(p.Stderr.String(), "msg=ready") {
-			t.Errorf("%s: the stranger says that it is ready, want it to wait", name)
+			t.Errorf("%s: the outsider says that it is ready, want it to wait", name)
 		}
 		_ = p.Cmd.Process.Kill()
 		p.Wait()
 	}
 	if after := c.WaitStable(); after.Version != before.Version {
-		t.Errorf("ring %d became %d", before.Version, after.Version)
+		t.Errorf("ring %d became %d, want it unchanged by the outsider", before.Version, after.Version)
 	}
 }
 
-// complaint returns the first warning about another node in a log, or "".
-func complaint(lines []string) string {
+// firstWarning returns the first warning about another node in a log, or "".
+func firstWarning(lines []string) string {
 	i := slices.IndexFunc(lines, func(line string) bool {
 		return strings.Contains(line, "level=WARN") && !strings.Contains(line, "plain text")
 	})
@@ -126,7 +126,7 @@ func outsiderArgs(c *nodetest.Cluster, flags ...string) []string {
 	port := ports.Take(c.T)
 	return slices.Concat([]string{
 		"serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", c.T.TempDir(), "--history", "1000",
-		"--node", "stranger", "--cluster", ports.Local(port), "--join", c.Nodes[0].Cluster, "--join", c.Nodes[1].Cluster, "--expect", "3",
+		"--node", "outsider", "--cluster", ports.Local(port), "--join", c.Nodes[0].Cluster, "--join", c.Nodes[1].Cluster, "--expect", "3",
 	}, flags)
 }
 

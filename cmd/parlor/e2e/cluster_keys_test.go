@@ -16,7 +16,7 @@ import (
 // must refuse a node that has the gossip key but no valid certificate.
 func TestClusterKeys(t *testing.T) {
 	t.Parallel()
-	dir, foreign := certificates(t, "n1", "n2", "n3"), certificates(t, "stranger")
+	dir, foreign := certificates(t, "n1", "n2", "n3"), certificates(t, "outsider")
 	c := newCluster(t, 3)
 	for _, n := range c.Nodes {
 		n.Flags = append(n.Flags, nodes.KeyFlags(dir, n.Name)...)
@@ -25,9 +25,9 @@ func TestClusterKeys(t *testing.T) {
 	c.WaitStable()
 	killInTurn(c)
 
-	// The stranger's certificate is from another authority, but its gossip key is right.
+	// The outsider's certificate is from another authority, but its gossip key is right.
 	before := c.WaitStable()
-	flags := append(nodes.KeyFlags(foreign, "stranger"), "--gossip-key-file", filepath.Join(dir, "gossip.key"))
+	flags := append(nodes.KeyFlags(foreign, "outsider"), "--gossip-key-file", filepath.Join(dir, "gossip.key"))
 	p := parlor(t, outsiderArgs(c, flags...)...)
 	said := func() string {
 		i := slices.IndexFunc(p.Stderr.Lines(), func(line string) bool {
@@ -38,26 +38,26 @@ func TestClusterKeys(t *testing.T) {
 		}
 		return p.Stderr.Lines()[i]
 	}
-	wait.Until(t, "the stranger says what is wrong", func() bool { return said() != "" })
-	t.Logf("the stranger: %s", said())
+	wait.Until(t, "the outsider says what is wrong", func() bool { return said() != "" })
+	t.Logf("the outsider: %s", said())
 	if strings.Contains(p.Stderr.String(), "msg=ready") {
-		t.Error("the stranger says that it is ready, want it to be kept out")
+		t.Error("the outsider says that it is ready, want it to be kept out")
 	}
 	_ = p.Cmd.Process.Kill()
 	p.Wait()
-	wait.Eventually(c.T, "the stranger is forgotten", func() error {
+	wait.Eventually(c.T, "the outsider is forgotten", func() error {
 		for _, n := range c.Nodes {
 			ring, err := n.Ring(t.Context())
 			if err != nil {
 				return err
 			}
-			if m := nodetest.Member(ring, "stranger"); m != nil {
+			if m := nodetest.Member(ring, "outsider"); m != nil {
 				return fmt.Errorf("%s knows it as %s", n.Name, m.State)
 			}
 		}
 		return nil
 	})
 	if after := c.WaitStable(); after.Version != before.Version {
-		t.Errorf("ring %d became %d", before.Version, after.Version)
+		t.Errorf("ring %d became %d, want it unchanged by the outsider", before.Version, after.Version)
 	}
 }

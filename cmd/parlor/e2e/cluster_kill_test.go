@@ -20,31 +20,31 @@ func killInTurn(c *nodetest.Cluster) {
 	for _, room := range []string{"a", "b"} {
 		loads = append(loads, startLoad(c, room, "load-"+room))
 	}
-	flow := func(more int64) {
+	waitForMore := func(more int64) {
 		c.T.Helper()
 		for _, l := range loads {
-			l.flows(c.T, more)
+			l.waitForMore(c.T, more)
 		}
 	}
-	flow(20)
+	waitForMore(20)
 	for _, victim := range c.Nodes {
 		owned := c.Owner("room", "a") == victim
 		victim.Kill()
-		flow(20)
+		waitForMore(20)
 		victim.Run()
 		c.WaitStable()
 		c.T.Logf("%s killed and back, which owned a: %v", victim.Name, owned)
-		flow(20)
+		waitForMore(20)
 	}
 	last := make(map[string]string)
 	sent := make(map[string][]publication)
 	for _, l := range loads {
 		sent[l.room] = l.end()
 		last[l.room] = c.Any().Publish(l.room, `{"key":"last"}`).ID
-		c.T.Logf("%s: %s", l.room, tally(sent[l.room]))
+		c.T.Logf("%s: %s", l.room, summarize(sent[l.room]))
 	}
 	for _, r := range readers {
-		r.reaches(last)
+		r.waitFor(last)
 	}
 	for _, l := range loads {
 		checkDelivery(c, l.room, sent[l.room], readers)
@@ -62,7 +62,7 @@ func checkDelivery(c *nodetest.Cluster, room string, sent []publication, readers
 		}
 	}
 	for _, r := range readers {
-		all := r.everything(room)
+		all := r.messages(room)
 		if len(all) == 0 {
 			continue // it follows other rooms
 		}
@@ -73,7 +73,7 @@ func checkDelivery(c *nodetest.Cluster, room string, sent []publication, readers
 		}
 		for _, p := range sent {
 			if p.refused != nil && shown[p.key] {
-				c.T.Errorf("%s was refused, %v, and is shown", p.key, p.refused)
+				c.T.Errorf("%s was refused with %v, and a reader got it; want it nowhere", p.key, p.refused)
 			}
 		}
 	}

@@ -59,8 +59,8 @@ func (l *load) end() []publication {
 	return l.sent
 }
 
-// flows waits until that many more messages are accepted.
-func (l *load) flows(t *testing.T, more int64) {
+// waitForMore waits until that many more messages are accepted.
+func (l *load) waitForMore(t *testing.T, more int64) {
 	t.Helper()
 	goal := l.done.Load() + more
 	wait.Until(t, fmt.Sprintf("%d more publishes to %s are answered", more, l.room), func() bool { return l.done.Load() >= goal })
@@ -136,8 +136,8 @@ func (l *load) deliver(at int, keyed bool, p publication) publication {
 	}
 }
 
-// tally describes the outcomes of the messages of a load.
-func tally(sent []publication) string {
+// summarize describes the outcomes of the messages of a load.
+func summarize(sent []publication) string {
 	var answered, refused, unknown, cuts int
 	failed := make(map[string]int)
 	for _, p := range sent {
@@ -154,17 +154,17 @@ func tally(sent []publication) string {
 			failed[what]++
 		}
 	}
-	return fmt.Sprintf("%d answered, %d refused, %d of unknown fate; %d attempts were cut off, failed: %v", answered, refused, unknown, cuts, failed)
+	return fmt.Sprintf("%d answered, %d refused, %d of unknown outcome; %d attempts were cut off, failed: %v", answered, refused, unknown, cuts, failed)
 }
 
 // finish stops the load, waits until the readers have all messages of its room, and checks them.
 func (l *load) finish(c *nodetest.Cluster, readers ...*follower) (last nodetest.Receipt) {
 	c.T.Helper()
 	sent := l.end()
-	c.T.Log(tally(sent))
+	c.T.Log(summarize(sent))
 	last = c.Any().Publish(l.room, `{"key":"last"}`)
 	for _, r := range readers {
-		r.reaches(map[string]string{l.room: last.ID})
+		r.waitFor(map[string]string{l.room: last.ID})
 	}
 	checkDelivery(c, l.room, sent, readers)
 	return last

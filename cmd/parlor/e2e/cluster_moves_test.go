@@ -64,11 +64,11 @@ func TestClusterMoves(t *testing.T) {
 				t.Errorf("after %q the others know %s at %s, want it at %s", what, n.Name, at, n.Cluster)
 			}
 		}
-		l.flows(t, 30)
+		l.waitForMore(t, 30)
 	}
 	step("nobody has moved")
 	for i, n := range c.Nodes {
-		l.flows(t, 30)
+		l.waitForMore(t, 30)
 		n.End()
 		n.Cluster = elsewhere(t, fmt.Sprintf("127.0.0.%d", i+2))
 		setFlag(n, "--join", c.Nodes[(i+1)%3].Cluster)

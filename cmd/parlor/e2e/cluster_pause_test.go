@@ -47,7 +47,7 @@ func TestClusterMinority(t *testing.T) {
 			case no.Status == 504 && len(refused[room]) == 0:
 				early++ // the message may have reached the other nodes
 			default:
-				t.Errorf("publish %s: %v, after %d refusals", key, no, len(refused[room]))
+				t.Errorf("publish %s: %v, after %d refusals, want 503 not_accepted", key, no, len(refused[room]))
 			}
 			if len(refused[room]) == 5 {
 				break
@@ -56,15 +56,15 @@ func TestClusterMinority(t *testing.T) {
 		if len(refused[room]) < 5 {
 			t.Errorf("%d publishes were refused for certain, want 5", len(refused[room]))
 		}
-		t.Logf("%s: %d of unknown fate first, %d refused, all in %v", room, early, len(refused[room]), time.Since(begin))
+		t.Logf("%s: %d of unknown outcome first, %d refused, all in %v", room, early, len(refused[room]), time.Since(begin))
 	}
 	for room, st := range streams {
 		if rest := st.Rest(); len(rest) != 0 || st.Complete {
-			t.Errorf("%s: got %v, and an end for good: %v; want nothing, and to be broken off", room, rest, st.Complete)
+			t.Errorf("%s: got %v, and a complete body: %v; want nothing, and to be broken off", room, rest, st.Complete)
 		}
 		st.WantRetry()
 		if id := st.Parser.LastEventID(); id != before[room].ID {
-			t.Errorf("%s: the last id is %q, not %s", room, id, before[room].ID)
+			t.Errorf("%s: the last id is %q, want %s", room, id, before[room].ID)
 		}
 		st = alone.Open("/connect?room="+room, nodetest.LastEventID(before[room].ID))
 		if _, err := st.TryMessage(); !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -92,7 +92,7 @@ func TestClusterMinority(t *testing.T) {
 		for _, m := range history {
 			for _, key := range refused[room] {
 				if jsonHas(t, m.Data, "key", key) {
-					t.Errorf("%s: %s was refused and is %s", room, key, m.ID)
+					t.Errorf("%s: %s was refused and is %s, want it nowhere", room, key, m.ID)
 				}
 			}
 		}

@@ -61,13 +61,13 @@ func tailEverywhere(c *nodetest.Cluster) {
 	}
 	run("stream", "close", "answers/1")
 	if code := tail.Wait().ExitCode(); code != 0 || tail.Stdout.String() != "one two three four" {
-		c.T.Errorf("parlor tail ended with %d and wrote %q", code, tail.Stdout.String())
+		c.T.Errorf("parlor tail ended with %d and wrote %q, want 0 and all four words", code, tail.Stdout.String())
 	}
 }
 
-// TestClusterAudience checks that every node counts the streams of all nodes, and that messages for
+// TestClusterSubscribers checks that every node counts the streams of all nodes, and that messages for
 // one client reach it at any node. When a node dies, its streams must no longer be counted.
-func TestClusterAudience(t *testing.T) {
+func TestClusterSubscribers(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	owner := c.Owner("room", "a")
@@ -92,7 +92,7 @@ func TestClusterAudience(t *testing.T) {
 	counted(2 + 3 + 4)
 	for _, n := range c.Nodes {
 		for k, want := range []int{3, 3, 2, 1} {
-			r, err := n.TryPublish(fmt.Sprintf("room=a&client=c%d&event=whisper", k), "", fmt.Sprintf(`{"from":%q,"to":%d}`, n.Name, k))
+			r, err := n.TryPublish(fmt.Sprintf("room=a&client=c%d&event=direct", k), "", fmt.Sprintf(`{"from":%q,"to":%d}`, n.Name, k))
 			if err != nil || r.ID != "" || r.Subscribers != want {
 				t.Errorf("%s to c%d: got %+v, %v, want it to reach %d without an id", n.Name, k, r, err, want)
 			}
@@ -100,23 +100,23 @@ func TestClusterAudience(t *testing.T) {
 	}
 	for _, all := range streams {
 		for k, st := range all {
-			heard := make(map[string]bool)
-			for len(heard) < len(c.Nodes) {
+			seen := make(map[string]bool)
+			for len(seen) < len(c.Nodes) {
 				e := st.Message()
-				if e.Name != "whisper" {
+				if e.Name != "direct" {
 					continue
 				}
-				var whisper struct {
+				var direct struct {
 					From string
 					To   int
 				}
-				if err := json.Unmarshal(e.Data, &whisper); err != nil {
+				if err := json.Unmarshal(e.Data, &direct); err != nil {
 					t.Fatal(err)
 				}
-				if e.ID != "" || whisper.To != k || heard[whisper.From] {
-					t.Errorf("c%d got %q %s, want one whisper of each node, without an id", k, e.ID, e.Data)
+				if e.ID != "" || direct.To != k || seen[direct.From] {
+					t.Errorf("c%d got %q %s, want one direct of each node, without an id", k, e.ID, e.Data)
 				}
-				heard[whisper.From] = true
+				seen[direct.From] = true
 			}
 		}
 	}
@@ -153,16 +153,16 @@ func TestClusterFront(t *testing.T) {
 	}
 	near, far := follow(c, front, "", "a"), follow(c, c.Nodes[0], "", "a")
 	l := startLoad(c, "a", "load")
-	l.flows(t, 50)
+	l.waitForMore(t, 50)
 	c.Owner("room", "a").Kill()
-	l.flows(t, 50)
+	l.waitForMore(t, 50)
 	sent := l.end()
 	last := map[string]string{"a": front.Publish("a", `{"key":"last"}`).ID}
-	near.reaches(last)
-	far.reaches(last)
+	near.waitFor(last)
+	far.waitFor(last)
 	if near.streams != 1 {
 		t.Errorf("the stream at the front came back %d times, want it to stay", near.streams-1)
 	}
-	t.Log(tally(sent))
+	t.Log(summarize(sent))
 	checkDelivery(c, "a", sent, []*follower{near, far})
 }

@@ -37,11 +37,11 @@ func TestClusterRecovers(t *testing.T) {
 			c.Run(c.Nodes...)
 			c.WaitStable()
 			for room, id := range want {
-				checkLeft(t, first, room, before[room], id)
+				checkRecovered(t, first, room, before[room], id)
 			}
 			first.Kill()
 			for room, id := range want {
-				checkLeft(t, c.Any(), room, before[room], id)
+				checkRecovered(t, c.Any(), room, before[room], id)
 			}
 		})
 	}
@@ -87,9 +87,9 @@ func newestOf(t *testing.T, nodes []*nodetest.Node) map[string]string {
 	return newest
 }
 
-// checkLeft checks that the room has the same messages as before up to that id, and that new
+// checkRecovered checks that the room has the same messages as before up to that id, and that new
 // messages follow them.
-func checkLeft(t *testing.T, n *nodetest.Node, room string, before []nodetest.Message, id string) {
+func checkRecovered(t *testing.T, n *nodetest.Node, room string, before []nodetest.Message, id string) {
 	t.Helper()
 	end := slices.IndexFunc(before, func(m nodetest.Message) bool { return m.ID == id }) + 1
 	after := n.History(room)
@@ -98,7 +98,7 @@ func checkLeft(t *testing.T, n *nodetest.Node, room string, before []nodetest.Me
 	}
 	last := position(t, after[len(after)-1].ID)
 	if next := position(t, n.Publish(room, `{"key":"after"}`).ID); next.Seq != last.Seq+1 || next.Epoch <= position(t, id).Epoch {
-		t.Errorf("%s goes on with %v after %v", room, next, last)
+		t.Errorf("%s goes on with %v after %v, want the next seq in a new epoch", room, next, last)
 	}
 }
 
@@ -130,9 +130,9 @@ func TestClusterBackup(t *testing.T) {
 	c.Run(c.Nodes...)
 	c.WaitStable()
 	for room, messages := range before {
-		checkLeft(t, c.Nodes[3], room, messages, messages[len(messages)-1].ID)
+		checkRecovered(t, c.Nodes[3], room, messages, messages[len(messages)-1].ID)
 	}
 	if e := c.Any().Open("/connect?room=room0", "Last-Event-ID: "+lost.ID).Message(); e.Name != "reset" {
-		t.Errorf("come back with %s, which is not in the backup: got %s %s, want a reset", lost.ID, e.Name, e.Data)
+		t.Errorf("resume with %s, which is not in the backup: got %s %s, want a reset", lost.ID, e.Name, e.Data)
 	}
 }

@@ -34,7 +34,7 @@ func TestClusterResizes(t *testing.T) {
 		t.Helper()
 		t.Log(what)
 		c.WaitStable()
-		l.flows(t, 50)
+		l.waitForMore(t, 50)
 	}
 	step("three nodes")
 

@@ -60,10 +60,10 @@ func restartEach(t *testing.T, first string) {
 	}
 	a, b := startLoad(c, "a", "load-a"), startLoad(c, "b", "load-b")
 	for _, n := range c.Nodes {
-		a.flows(t, 50)
-		b.flows(t, 50)
+		a.waitForMore(t, 50)
+		b.waitForMore(t, 50)
 		n.End()
-		a.flows(t, 50)
+		a.waitForMore(t, 50)
 		n.Program = binary
 		n.Run()
 		c.WaitStable()
@@ -71,7 +71,7 @@ func restartEach(t *testing.T, first string) {
 	last := make(map[string]string)
 	for _, l := range []*load{a, b} {
 		sent := l.end()
-		t.Logf("%s: %s", l.room, tally(sent))
+		t.Logf("%s: %s", l.room, summarize(sent))
 		for _, p := range sent {
 			if len(p.failed) > 0 {
 				t.Errorf("publish %s: got %q before it was accepted, want no answer but that", p.key, p.failed)
@@ -80,7 +80,7 @@ func restartEach(t *testing.T, first string) {
 		last[l.room] = c.Any().Publish(l.room, `{"key":"last"}`).ID
 	}
 	for _, r := range readers {
-		r.reaches(last)
+		r.waitFor(last)
 	}
 	checkDelivery(c, "a", a.sent, readers)
 	checkDelivery(c, "b", b.sent, readers)
@@ -96,13 +96,13 @@ func TestClusterEmptyDisk(t *testing.T) {
 	victim, third := c.Others(owner)[0], c.Others(owner)[1]
 	r := follow(c, third, "", "a")
 	l := startLoad(c, "a", "load")
-	l.flows(t, 100)
+	l.waitForMore(t, 100)
 	before := c.WaitStable()
 	victim.Kill()
 	if err := os.RemoveAll(victim.Data); err != nil {
 		t.Fatal(err)
 	}
-	l.flows(t, 50)
+	l.waitForMore(t, 50)
 	victim.Run()
 	after := c.WaitStable()
 	if was, is := nodetest.Member(before, victim.Name).Life, nodetest.Member(after, victim.Name).Life; was == is {
@@ -115,13 +115,13 @@ func TestClusterEmptyDisk(t *testing.T) {
 	if !learned {
 		t.Errorf("no ring had %s as a learner, want one", victim.Name)
 	}
-	l.flows(t, 50)
+	l.waitForMore(t, 50)
 	owner = c.Owner("room", "a")
 	owner.Kill()
 	if owner == third {
 		t.Log("the owner was the reader's node")
 	}
-	l.flows(t, 50)
+	l.waitForMore(t, 50)
 	c.WaitStable()
 	l.finish(c, r)
 }
@@ -134,9 +134,9 @@ func TestClusterShrinks(t *testing.T) {
 	r := follow(c, c.Nodes[0], "", "a")
 	l := startLoad(c, "a", "load")
 	for range 2 {
-		l.flows(t, 50)
+		l.waitForMore(t, 50)
 		c.Owner("room", "a").Kill()
-		l.flows(t, 50)
+		l.waitForMore(t, 50)
 		c.WaitStable()
 	}
 	last := l.finish(c, r)
@@ -155,7 +155,7 @@ func TestClusterLastOfThree(t *testing.T) {
 	wait.Eventually(c.T, "the ring is without the dead node", func() error {
 		ring, err := c.Nodes[1].Ring(t.Context())
 		if err == nil && nodetest.Member(ring, "n3") != nil {
-			err = fmt.Errorf("it is not")
+			err = fmt.Errorf("n3 is still a member")
 		}
 		return err
 	})

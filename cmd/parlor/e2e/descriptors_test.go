@@ -28,24 +28,24 @@ func TestDescriptorsRunOut(t *testing.T) {
 	s.Metric("parlor_streams_open")
 	var live []*nodetest.Stream
 	for range limit {
-		st, how := knock(t, s)
+		st, how := probeStream(t, s)
 		if how == "live" {
 			live = append(live, st)
 		} else if how != "retry" {
-			t.Fatalf("after %d streams one was answered by %q", len(live), how)
+			t.Fatalf("after %d streams one was answered by %q, want live or retry", len(live), how)
 		}
 	}
 	if len(live) < limit/2 || len(live) >= limit {
 		t.Errorf("%d streams are open with %d files, want at least half as many", len(live), limit)
 	}
 
-	leave := crowdIn(t, tcp(s.Public), limit/8)
+	leave := openIdle(t, tcp(s.Public), limit/8)
 	wait.Until(t, "connections are closed at once", func() bool {
-		_, how := knock(t, s)
+		_, how := probeStream(t, s)
 		return how == "closed"
 	})
-	leaveAdmin := crowdIn(t, tcp(s.Admin), limit/2)
-	last := crowdIn(t, tcp(s.Public), 1)
+	leaveAdmin := openIdle(t, tcp(s.Admin), limit/2)
+	last := openIdle(t, tcp(s.Public), 1)
 	wait.Until(t, "accepts fail", func() bool { return s.Metric("parlor_http_accept_errors_total") > 0 })
 	sent := s.PublishNumbers("a", 1, 5)
 	for _, st := range live {
@@ -59,15 +59,15 @@ func TestDescriptorsRunOut(t *testing.T) {
 
 	gone := time.Now()
 	s.WaitForMetric("the streams are gone", "parlor_streams_open", 0)
-	wait.Until(t, "a stream can be had again", func() bool {
-		_, how := knock(t, s)
+	wait.Until(t, "a new stream opens again", func() bool {
+		_, how := probeStream(t, s)
 		return how == "live"
 	})
 	t.Logf("%d streams at a time; the next %v after they have left", len(live), time.Since(gone))
 	for i := range len(live) - 1 {
-		st, how := knock(t, s)
+		st, how := probeStream(t, s)
 		if how != "live" {
-			t.Fatalf("stream %d after the crowd has left: %s", i, how)
+			t.Fatalf("open stream %d after the others have closed: got %s, want live", i, how)
 		}
 		st.Message()
 		st.Want(sent[0])
@@ -75,8 +75,8 @@ func TestDescriptorsRunOut(t *testing.T) {
 	s.End()
 }
 
-// crowdIn opens that many connections and sends nothing. The function that it returns closes them.
-func crowdIn(t *testing.T, dial dialer, count int) (leave func()) {
+// openIdle opens that many connections and sends nothing. The function that it returns closes them.
+func openIdle(t *testing.T, dial dialer, count int) (leave func()) {
 	t.Helper()
 	var conns []net.Conn
 	leave = func() {
@@ -95,10 +95,10 @@ func crowdIn(t *testing.T, dial dialer, count int) (leave func()) {
 	return leave
 }
 
-// knock tries to open a stream and returns the result: "live", or "retry" if the stream ended at
+// probeStream tries to open a stream and returns the result: "live", or "retry" if the stream ended at
 // once with a time for reconnecting, or "closed" if there was no answer. For other answers it is
 // the status line.
-func knock(t *testing.T, s *nodetest.Node) (*nodetest.Stream, string) {
+func probeStream(t *testing.T, s *nodetest.Node) (*nodetest.Stream, string) {
 	t.Helper()
 	st, err := s.TryOpen("/connect?room=a")
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// crowdSize is the number of streams with which a drain takes more than a second.
-const crowdSize = 1500
+// manyStreams is the number of streams with which a drain takes more than a second.
+const manyStreams = 1500
 
-// crowd opens many streams in a room without messages.
-func crowd(t *testing.T, s *nodetest.Node) []net.Conn {
+// openMany opens many streams in a room without messages.
+func openMany(t *testing.T, s *nodetest.Node) []net.Conn {
 	t.Helper()
-	conns := make([]net.Conn, crowdSize)
+	conns := make([]net.Conn, manyStreams)
 	var openers sync.WaitGroup
 	for w := range 4 {
 		openers.Go(func() {
@@ -35,7 +35,7 @@ func crowd(t *testing.T, s *nodetest.Node) []net.Conn {
 					return
 				}
 				conns[i] = conn
-				if _, err := io.WriteString(conn, request("/connect?room=crowd")); err != nil {
+				if _, err := io.WriteString(conn, request("/connect?room=many")); err != nil {
 					t.Error(err)
 					return
 				}
@@ -51,7 +51,7 @@ func crowd(t *testing.T, s *nodetest.Node) []net.Conn {
 		}
 	})
 	wait.Until(t, "all streams are open", func() bool {
-		return t.Failed() || s.Metric("parlor_streams_open") >= crowdSize
+		return t.Failed() || s.Metric("parlor_streams_open") >= manyStreams
 	})
 	return conns
 }
@@ -66,7 +66,7 @@ func TestDrain(t *testing.T) {
 	for range 20 {
 		watchers = append(watchers, s.Open("/connect?room=a"))
 	}
-	conns := crowd(t, s)
+	conns := openMany(t, s)
 	s.Signal(syscall.SIGTERM)
 	wait.Until(t, "the server is not ready", func() bool { return notReady(s) })
 	wait.Until(t, "streams are being closed", func() bool {
@@ -83,10 +83,10 @@ func TestDrain(t *testing.T) {
 	}
 	late.WantRetry()
 	if s.Metric("parlor_streams_open") == 0 {
-		t.Error("the drain was over too soon to tell anything")
+		t.Error("all streams are closed already, want the drain still under way")
 	}
 	s.WantSuccess()
-	checkFarewells(t, conns)
+	checkDrained(t, conns)
 
 	s.Run()
 	got := 0
@@ -104,20 +104,20 @@ func TestDrain(t *testing.T) {
 	t.Logf("%d of %d streams got the message during the drain, the others after it", got, len(watchers))
 }
 
-// checkFarewells checks that streams were cut off between two events, and that their times for
+// checkDrained checks that streams were cut off between two events, and that their times for
 // reconnecting differ.
-func checkFarewells(t *testing.T, conns []net.Conn) {
+func checkDrained(t *testing.T, conns []net.Conn) {
 	t.Helper()
 	retries := make(map[time.Duration]int)
 	for i, conn := range conns {
 		_ = conn.SetReadDeadline(time.Now().Add(wait.Timeout))
 		answer, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		if err != nil {
-			t.Fatalf("stream %d: %v", i, err)
+			t.Fatalf("read stream %d after the drain: got %v, want an answer that is cut off", i, err)
 		}
 		body, err := io.ReadAll(answer.Body)
 		if !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Fatalf("stream %d: %v", i, err)
+			t.Fatalf("read stream %d after the drain: got %v, want an answer that is cut off", i, err)
 		}
 		p := sse.NewParser(sse.Options{})
 		if err := p.Feed(body, func(sse.Event) {}); err != nil {
@@ -130,8 +130,8 @@ func checkFarewells(t *testing.T, conns []net.Conn) {
 		}
 	}
 	// 1,500 random numbers out of 4,001 give about 1,250 different ones.
-	if len(retries) < crowdSize/2 {
-		t.Errorf("%d streams were told %d different times, want at least half as many", len(conns), len(retries))
+	if len(retries) < manyStreams/2 {
+		t.Errorf("%d streams got %d different retry times, want at least half as many", len(conns), len(retries))
 	}
 }
 
@@ -140,16 +140,16 @@ func TestSecondSignal(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--drain", "60s")
 	sent := s.Publish("a", `{"n":1}`)
-	crowd(t, s)
+	openMany(t, s)
 	s.Signal(syscall.SIGTERM)
 	wait.Until(t, "the drain is under way", func() bool {
-		return s.Metric(`parlor_streams_closed_total{reason="shutdown"}`) >= crowdSize/10
+		return s.Metric(`parlor_streams_closed_total{reason="shutdown"}`) >= manyStreams/10
 	})
 	again := time.Now()
 	s.Signal(syscall.SIGTERM)
 	state := s.Wait()
 	if status, ok := state.Sys().(syscall.WaitStatus); !ok || !status.Signaled() || status.Signal() != syscall.SIGTERM {
-		t.Errorf("ended with %v, which is not the second signal's doing", state)
+		t.Errorf("the server ended with %v, want it killed by the second signal", state)
 	}
 	t.Logf("ended %v after the second signal", time.Since(again))
 
@@ -157,6 +157,6 @@ func TestSecondSignal(t *testing.T) {
 	st := s.Open("/connect?room=a")
 	st.Want(sent)
 	if next := s.Publish("a", `{"n":2}`); position(t, next.ID).Epoch <= position(t, sent.ID).Epoch {
-		t.Errorf("%s follows %s, though the end was not clean", next.ID, sent.ID)
+		t.Errorf("%s follows %s, want a new epoch after the second signal", next.ID, sent.ID)
 	}
 }

@@ -126,12 +126,12 @@ func TestDurableMessages(t *testing.T) {
 	}
 	big := strings.Repeat("x", 900<<10)
 	if code, _, said := stream(`1 "`+big+`" 2`, "append", "big"); code == 0 || !strings.Contains(said, "no stream") {
-		t.Errorf("an append without a stream: %d, %s", code, said)
+		t.Errorf("an append without a stream: %d, %s, want it to fail with \"no stream\"", code, said)
 	}
 	stream("", "create", "big", "--type", "application/json")
 	stream(`1 "`+big+`" 2`, "append", "big")
 	if _, got, said := stream("", "read", "big"); got != "1\n\""+big+"\"\n2\n" {
-		t.Errorf("of a big message between two small ones came %d bytes: %s", len(got), said)
+		t.Errorf("read a large message between two small ones: got %d bytes, want all three: %s", len(got), said)
 	}
 	for _, step := range []struct {
 		stdin, args string

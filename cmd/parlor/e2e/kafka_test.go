@@ -17,27 +17,27 @@ import (
 func TestKafkaOutage(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "out")
-	c := startCluster(t, 3, b.produced("--history", "10")...)
+	c := startCluster(t, 3, b.flags("--history", "10")...)
 	rooms := []string{"a", "b", "c"}
 	var loads []*load
 	for _, room := range rooms {
 		loads = append(loads, startLoad(c, room, "load-"+room))
 	}
-	flow := func(more int64) {
+	waitForMore := func(more int64) {
 		t.Helper()
 		for _, l := range loads {
-			l.flows(t, more)
+			l.waitForMore(t, more)
 		}
 	}
-	flow(40)
+	waitForMore(40)
 	b.stop()
-	flow(100)
+	waitForMore(100)
 	for _, n := range c.Nodes {
 		n.Kill()
-		flow(40)
+		waitForMore(40)
 		n.Run()
 		c.WaitStable()
-		flow(20)
+		waitForMore(20)
 	}
 	newest := make(map[string]string)
 	sent := make(map[string][]publication)
@@ -45,7 +45,7 @@ func TestKafkaOutage(t *testing.T) {
 		sent[l.room] = l.end()
 		last := c.Any().Publish(l.room, `{"key":"last"}`)
 		newest[l.room] = last.ID
-		t.Logf("%s: %s", l.room, tally(sent[l.room]))
+		t.Logf("%s: %s", l.room, summarize(sent[l.room]))
 	}
 	b.start()
 	out := b.read("out")
@@ -66,7 +66,7 @@ func TestKafkaOutage(t *testing.T) {
 func TestKafkaAfterCrash(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, "out")
-	s := start(t, b.produced("--history", "10")...)
+	s := start(t, b.flags("--history", "10")...)
 	newest := make(map[string]string)
 	sent := make(map[string][]nodetest.Receipt)
 	publish := func(from, to int) {
@@ -82,7 +82,7 @@ func TestKafkaAfterCrash(t *testing.T) {
 	s.Kill()
 	inspect := parlor(t, "inspect", s.Data, "--room", "a")
 	if inspect.Wait(); !strings.Contains(inspect.Stdout.String(), "\noutbox     50 messages, 0 events\n") {
-		t.Errorf("with 60 messages that are not delivered, of which the history keeps ten:\n%s", inspect.Stdout.String())
+		t.Errorf("parlor inspect after 60 messages, of which the history keeps ten: want 50 in the outbox, got\n%s", inspect.Stdout.String())
 	}
 	b.start()
 	s.Run()
@@ -101,7 +101,7 @@ func TestKafkaAfterCrash(t *testing.T) {
 func TestKafkaStatus(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, "out", "in")
-	alone, s := start(t), start(t, b.produced("--kafka-consume", "in")...)
+	alone, s := start(t), start(t, b.flags("--kafka-consume", "in")...)
 	shows := func(s *nodetest.Node, what string, connected bool) {
 		t.Helper()
 		want := fmt.Sprintf(`{"producer":{"connected":%v},"consumer":{"connected":%v,"currentAggregation":{}}}`, connected, connected)
@@ -129,7 +129,7 @@ func TestKafkaStatus(t *testing.T) {
 func TestKafkaConsume(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "in", "out")
-	c := startCluster(t, 3, b.produced("--kafka-consume", "in")...)
+	c := startCluster(t, 3, b.flags("--kafka-consume", "in")...)
 	rooms := []string{"a", "b", "c", "d", "e", "f"}
 	const each = 150
 	write := func(from, to int) {

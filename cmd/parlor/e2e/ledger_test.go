@@ -25,10 +25,10 @@ type publication struct {
 	cuts      int      // number of attempts without an answer
 }
 
-// storm publishes from several goroutines. When it has received that many answers, it calls end.
-// Each goroutine continues until a message gets no answer. Then storm returns everything that was
+// publishUntilDown publishes from several goroutines. When it has received that many answers, it calls end.
+// Each goroutine continues until a message gets no answer. Then publishUntilDown returns everything that was
 // sent.
-func storm(s *nodetest.Node, room, name string, answers int64, end func()) []publication {
+func publishUntilDown(s *nodetest.Node, room, name string, answers int64, end func()) []publication {
 	var (
 		workers sync.WaitGroup
 		mu      sync.Mutex
@@ -164,7 +164,7 @@ func checkResume(t *testing.T, s *nodetest.Node, book *ledger, history []nodetes
 		gap := st.WantGap("trimmed")
 		from, to := position(t, gap.From), position(t, gap.To)
 		if from.Seq != at.Seq+1 || to.Seq != oldest.Seq-1 || book.byID[gap.From] == nil || book.byID[gap.To] == nil {
-			t.Errorf("after %s came a gap of %+v before %v", id, gap, oldest)
+			t.Errorf("resume at %s: got gap %+v, want exactly the messages before %v", id, gap, oldest)
 		}
 		st.WantHistory(history)
 		st.Close()
@@ -172,7 +172,7 @@ func checkResume(t *testing.T, s *nodetest.Node, book *ledger, history []nodetes
 	}
 	st := s.Open("/connect?room=a", nodetest.LastEventID("7-1"))
 	if e := st.Message(); e.Name != "reset" {
-		t.Errorf("come back with an id that never was: got %s %s, want a reset", e.Name, e.Data)
+		t.Errorf("resume with an id that never was: got %s %s, want a reset", e.Name, e.Data)
 	}
 	st.WantHistory(history)
 	st.Close()
@@ -189,10 +189,10 @@ func resume(t *testing.T, s *nodetest.Node, id string, want []nodetest.Message) 
 	}
 	// No message is missing, so a bookmark must follow.
 	if e := st.Event(); string(e.Data) != nodetest.Greeting {
-		t.Errorf("after %s came %s %s", id, e.Name, e.Data)
+		t.Errorf("resume at %s: got %s %s, want the greeting", id, e.Name, e.Data)
 	}
 	if e := st.Event(); e.Data != nil || e.ID != id {
-		t.Errorf("after %s came %s %s %s", id, e.ID, e.Name, e.Data)
+		t.Errorf("resume at %s: got %s %s %s, want a bookmark with the same id", id, e.ID, e.Name, e.Data)
 	}
 }
 

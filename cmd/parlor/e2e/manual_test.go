@@ -98,20 +98,20 @@ func runCounter(t *testing.T, code, commands string) {
 		line, stays := strings.CutSuffix(strings.TrimSpace(line), "&")
 		last = proctest.Start(t, proctest.Command(t, "/bin/sh", "-c", "exec "+line))
 		if stays {
-			defer last.Says(`event: (count)\ndata: {"n":1[,}]`)
+			defer last.WaitForOutput(`event: (count)\ndata: {"n":1[,}]`)
 		}
 	}
 	if last == nil {
 		t.Fatal("no commands follow the program")
 	}
-	last.Says(`^(1)\n$`)
+	last.WaitForOutput(`^(1)\n$`)
 }
 
 // runClient runs the example that publishes and listens.
 func runClient(t *testing.T, code, _ string) {
 	s := start(t)
 	p := proctest.Start(t, proctest.Command(t, compile(t, "httpfront/README.md", strings.ReplaceAll(code, manualAddress, s.Public))))
-	p.Says(`^\d+-1 {"message":"(Hello World)"`)
+	p.WaitForOutput(`^\d+-1 {"message":"(Hello World)"`)
 }
 
 // inFunction puts statements into a function.

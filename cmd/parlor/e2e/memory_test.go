@@ -17,7 +17,7 @@ func TestKillWithoutFsync(t *testing.T) {
 	book := newLedger(t)
 	lost := 0
 	for round := range 3 {
-		sent := storm(s, "a", fmt.Sprintf("round%d", round), 40, func() { _ = s.Cmd.Process.Kill() })
+		sent := publishUntilDown(s, "a", fmt.Sprintf("round%d", round), 40, func() { _ = s.Cmd.Process.Kill() })
 		s.Wait()
 		s.Run()
 		history := s.History("a")
@@ -40,7 +40,7 @@ func TestKillWithoutFsync(t *testing.T) {
 			} else {
 				lost++
 				if e := st.Message(); e.Name != "reset" || !jsonHas(t, e.Data, "reason", "history_lost") {
-					t.Errorf("come back with %s, which is lost: got %s %s, want a reset", p.answer.ID, e.Name, e.Data)
+					t.Errorf("resume with %s, which is lost: got %s %s, want a reset", p.answer.ID, e.Name, e.Data)
 				}
 				st.WantHistory(history)
 			}
@@ -73,7 +73,7 @@ func TestLostDirectory(t *testing.T) {
 	}
 	st := s.Open("/connect?room=a", nodetest.LastEventID(old[2].ID))
 	if e := st.Message(); e.Name != "reset" || !jsonHas(t, e.Data, "id", fresh[2].ID) {
-		t.Errorf("come back with a lost id: got %s %s, want a reset", e.Name, e.Data)
+		t.Errorf("resume with a lost id: got %s %s, want a reset", e.Name, e.Data)
 	}
 	st.Want(fresh...)
 }

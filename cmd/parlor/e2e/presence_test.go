@@ -14,21 +14,21 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// audience is the list of a room's subscribers, according to a stream with presence=on.
-type audience struct {
+// presenceList is the list of a room's subscribers, according to a stream with presence=on.
+type presenceList struct {
 	st     *nodetest.Stream
 	people map[string]actors.Subscriber // by stream id; nil before the first list
 	kinds  map[string]int               // number of presence events by type
 }
 
-func watchPresence(n *nodetest.Node, room, client, token string) *audience {
+func watchPresence(n *nodetest.Node, room, client, token string) *presenceList {
 	n.T.Helper()
 	st := n.Open("/connect?presence=on&room="+room+"&client="+client, nodetest.Bearer(token))
-	return &audience{st: st, kinds: make(map[string]int)}
+	return &presenceList{st: st, kinds: make(map[string]int)}
 }
 
 // take applies a presence event to the list.
-func (a *audience) take(data []byte, room string) error {
+func (a *presenceList) take(data []byte, room string) error {
 	var news struct {
 		Type        string
 		Room        string
@@ -54,17 +54,17 @@ func (a *audience) take(data []byte, room string) error {
 		case news.Type != "leave" && !known && a.people != nil:
 			a.people[who.ID] = who
 		default:
-			return fmt.Errorf("%s while there are %v", data, a.people)
+			return fmt.Errorf("event %s does not fit the list %v", data, a.people)
 		}
 	}
 	if news.Room != room || news.Truncated || news.Count != len(a.people) {
-		return fmt.Errorf("%s makes %v", data, a.people)
+		return fmt.Errorf("after event %s the list is %v, want its room and count to match", data, a.people)
 	}
 	return nil
 }
 
 // until reads until exactly these clients are on the list.
-func (a *audience) until(room string, clients ...string) {
+func (a *presenceList) until(room string, clients ...string) {
 	a.st.T.Helper()
 	slices.Sort(clients)
 	for deadline := time.Now().Add(wait.Timeout); !slices.Equal(clientsOf(slices.Collect(maps.Values(a.people))), clients); {
@@ -73,7 +73,7 @@ func (a *audience) until(room string, clients ...string) {
 			err = a.take(e.Data, room)
 		}
 		if err != nil {
-			a.st.T.Fatalf("the audience of %s is to be %v, and is %v: %v", room, clients, a.people, err)
+			a.st.T.Fatalf("follow the presence in %s: want %v, got %v: %v", room, clients, a.people, err)
 		}
 	}
 }
@@ -149,14 +149,14 @@ func watchRoom(is *issuer, c *nodetest.Cluster, room string) {
 		t.Errorf("disconnect out: %d streams ended, want 1", n)
 	}
 	if out.Rest(); !out.Complete {
-		t.Error("a stream that was ended by request was broken off, want an end for good")
+		t.Error("a stream that was ended by request was broken off, want a complete body")
 	}
 	w.until(room, "early", "watcher")
 	if n := disconnect(n3, room, "out"); n != 0 {
 		t.Errorf("disconnect out again: %d streams ended, want 0", n)
 	}
 	if w.kinds["join"] == 0 || w.kinds["leave"] == 0 {
-		t.Errorf("the watcher was told %v, want join and leave", w.kinds)
+		t.Errorf("the watcher got %v, want join and leave", w.kinds)
 	}
 
 	join(n3, "late")
@@ -164,14 +164,14 @@ func watchRoom(is *issuer, c *nodetest.Cluster, room string) {
 	n3.Kill()
 	begin := time.Now()
 	w.until(room, "watcher")
-	t.Logf("told of those who went down with %s after %v", n3.Name, time.Since(begin))
+	t.Logf("the clients of %s were reported as gone after %v", n3.Name, time.Since(begin))
 	_, _ = early.TryEvent() // the stream has ended
 	stays := join(n2, "stays")
 	w.until(room, "stays", "watcher")
 	for _, n := range c.Serving() {
 		wait.Eventually(c.T, n.Name+" says who listens", func() error {
 			if got := clientsOf(subscribers(n, room)); !slices.Equal(got, []string{"stays", "watcher"}) {
-				return fmt.Errorf("it says that %v do", got)
+				return fmt.Errorf("got %v, want stays and watcher", got)
 			}
 			return nil
 		})

@@ -58,7 +58,7 @@ func TestStopUnderLoad(t *testing.T) {
 	book := newLedger(t)
 	epoch := s.Info("a").Epoch
 	for round, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGTERM} {
-		sent := storm(s, "a", fmt.Sprintf("round%d", round), 50, func() { _ = s.Cmd.Process.Signal(sig) })
+		sent := publishUntilDown(s, "a", fmt.Sprintf("round%d", round), 50, func() { _ = s.Cmd.Process.Signal(sig) })
 		s.WantSuccess()
 		s.Run()
 		if now := s.Info("a").Epoch; now != epoch {
@@ -160,7 +160,7 @@ func TestNothingHappened(t *testing.T) {
 			st = s.Open("/connect?room=a", nodetest.LastEventID(id))
 			st.Event()
 			if e := st.Event(); e.Data != nil {
-				t.Fatalf("come back with %s: got %s %s, want a bookmark", id, e.Name, e.Data)
+				t.Fatalf("resume with %s: got %s %s, want a bookmark", id, e.Name, e.Data)
 			}
 			r := s.Publish("a", `{}`)
 			st.Want(r)

@@ -11,7 +11,7 @@ import (
 )
 
 // until reads until a bookmark shows that the stream has received the newest message of every room.
-func (c *chains) until(st *nodetest.Stream, newest map[string]nodetest.Receipt) {
+func (c *roomOrders) until(st *nodetest.Stream, newest map[string]nodetest.Receipt) {
 	st.T.Helper()
 	for deadline := time.Now().Add(wait.Timeout); ; {
 		e, err := st.Next(deadline)
@@ -45,7 +45,7 @@ func TestManyRooms(t *testing.T) {
 		}
 	}
 	publish("a", 3)
-	c := newChains("c", "a", "b")
+	c := newRoomOrders("c", "a", "b")
 	st := s.Open(c.path())
 	c.until(st, newest)
 	for range 3 {
@@ -88,7 +88,7 @@ func TestManyRooms(t *testing.T) {
 func TestSlowReaderOfManyRooms(t *testing.T) {
 	t.Parallel()
 	s := start(t, append(smallQueue, "--slow", "gap")...)
-	c, all := newChains("b", "a"), newChains("b", "a")
+	c, all := newRoomOrders("b", "a"), newRoomOrders("b", "a")
 	slow := s.OpenSlow(c.path())
 	good := s.Open(c.path())
 	body := `{"pad":"` + strings.Repeat("x", 1000) + `"}`
@@ -112,6 +112,6 @@ func TestSlowReaderOfManyRooms(t *testing.T) {
 	gaps := c.of["a"].Gaps + c.of["b"].Gaps
 	c.until(s.Open(c.path(), nodetest.LastEventID(id)), newest)
 	if c.of["a"].Gaps+c.of["b"].Gaps != gaps {
-		t.Error("come back at once: got a gap, want none")
+		t.Error("resume at once: got a gap, want none")
 	}
 }

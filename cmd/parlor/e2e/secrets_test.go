@@ -13,9 +13,9 @@ import (
 // canary stands for any secret text.
 const canary = "c4n4ry-5ecret"
 
-// indiscreet are requests that contain the canary in all places. Most of them are invalid, because
+// secretRequests are requests that contain the canary in all places. Most of them are invalid, because
 // servers log errors most of all.
-var indiscreet = []string{
+var secretRequests = []string{
 	"GET /connect?room=CANARY&token=CANARY&client=CANARY HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer CANARY\r\n\r\n",
 	"GET /connect?room=a&lastEventId=CANARY&CANARY=CANARY HTTP/1.1\r\nHost: x\r\nCookie: CANARY\r\n\r\n",
 	"GET /connect?room=CANARY%00 HTTP/1.1\r\nHost: x\r\nLast-Event-ID: CANARY\r\n\r\n",
@@ -45,7 +45,7 @@ func TestSecretsStayOut(t *testing.T) {
 			t.Run(format+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				s := start(t, "--log-level", "debug", "--log-format", format, "--slow", "gap", "--queue-messages", "1", "--idle", "50ms")
-				for _, text := range indiscreet {
+				for _, text := range secretRequests {
 					send(t, s, strings.ReplaceAll(text, "CANARY", canary))
 				}
 				slow := s.OpenSlow("/connect?room=" + canary)
@@ -53,12 +53,12 @@ func TestSecretsStayOut(t *testing.T) {
 					s.Publish(canary, `{"data":"`+strings.Repeat(canary, 100)+`"}`)
 				}
 				slow.Close()
-				checkDiscretion(t, s)
+				checkAdminHidesCanary(t, s)
 				s.Kill()
 				killed := s.Process
 				s.Run()
 				s.Open("/connect?room="+canary, nodetest.LastEventID(canary)).Message()
-				checkDiscretion(t, s)
+				checkAdminHidesCanary(t, s)
 				s.End()
 				for _, p := range []*proctest.Process{killed, s.Process} {
 					if said := p.Said(); strings.Contains(said, canary) || !strings.Contains(said, "serving") {
@@ -91,8 +91,8 @@ func send(t *testing.T, s *nodetest.Node, text string) {
 	}
 }
 
-// checkDiscretion checks that the admin address does not show the canary.
-func checkDiscretion(t *testing.T, s *nodetest.Node) {
+// checkAdminHidesCanary checks that the admin address does not show the canary.
+func checkAdminHidesCanary(t *testing.T, s *nodetest.Node) {
 	t.Helper()
 	for _, path := range []string{"/metrics", "/health", "/debug/pprof/cmdline", "/debug/pprof/goroutine?debug=2"} {
 		if page := s.AdminPage(path); strings.Contains(page, canary) {

@@ -33,20 +33,20 @@ func waitForBacklog(s *nodetest.Node, sink string, records int64) {
 	s.T.Helper()
 	wait.Eventually(s.T, fmt.Sprintf("%d records wait for %s", records, sink), func() error {
 		if now := sinkInfo(s, sink).Waiting; now != records {
-			return fmt.Errorf("%d do", now)
+			return fmt.Errorf("got %d", now)
 		}
 		return nil
 	})
 }
 
-// TestSinkShows uses a broker that refuses everything, until more messages wait than the limit
+// TestSinkBacklog uses a broker that refuses everything, until more messages wait than the limit
 // allows. Publishing must continue, and the server must show how many messages wait, fail and were
 // dropped. When the broker accepts messages again, it must get the rest.
-func TestSinkShows(t *testing.T) {
+func TestSinkBacklog(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "out")
 	allow := kafkatest.RefuseProduced(b.cluster)
-	s := start(t, b.produced("--history", "10", "--sink-bytes", "1MiB")...)
+	s := start(t, b.flags("--history", "10", "--sink-bytes", "1MiB")...)
 	const n, size = 60, 40_000
 	var last nodetest.Receipt
 	for i := range n {
@@ -86,7 +86,7 @@ func TestSinkShows(t *testing.T) {
 func TestSmallerHistory(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, "out")
-	s := start(t, b.produced("--history", "100")...)
+	s := start(t, b.flags("--history", "100")...)
 	sent := s.PublishNumbers("a", 1, 60)
 	s.Kill()
 	s.Flags = append(s.Flags, "--history", "10")

@@ -54,7 +54,7 @@ func (w *watcher) run() {
 			return
 		}
 		if c.Gaps > 0 {
-			w.err = fmt.Errorf("gap %s", e.Data)
+			w.err = fmt.Errorf("got gap %s, want all messages", e.Data)
 			return
 		}
 		w.seen.Store(c.Last.Seq)
@@ -207,7 +207,7 @@ func TestSilentReaderIsCut(t *testing.T) {
 	for {
 		if _, err := stalled.TryMessage(); err != nil {
 			if errors.Is(err, io.EOF) {
-				t.Error("the stream ended for good, want it to be broken off")
+				t.Error("the stream ended with a complete body, want it to be broken off")
 			}
 			break
 		}

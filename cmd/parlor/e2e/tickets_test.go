@@ -84,7 +84,7 @@ func TestTicketsOutliveTheirNode(t *testing.T) {
 	gone.Token = is.of("ada")
 	create := strings.Replace(posting("/v1/stream/answers/1", "[1]", nodetest.Bearer(gone.Token)), "POST", "PUT", 1)
 	if a := askRaw(gone, create); a.Status != 201 {
-		t.Fatalf("create a durable stream: got %d %s", a.Status, a.Body)
+		t.Fatalf("create a durable stream: got %d %s, want 201", a.Status, a.Body)
 	}
 	var lasting struct{ Ticket string }
 	gone.Post("/ticket?stream=answers/1", "", &lasting)

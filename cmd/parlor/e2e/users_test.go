@@ -15,7 +15,7 @@ func wantReplaced(st *nodetest.Stream, user string) {
 	st.T.Helper()
 	all := st.Rest()
 	if len(all) == 0 || all[len(all)-1].Name != "replaced" || !st.Complete {
-		st.T.Fatalf("the stream of %s ended with %+v, complete %v, want replaced, and for good", user, all, st.Complete)
+		st.T.Fatalf("the stream of %s ended with %+v, complete %v, want replaced, and a complete body", user, all, st.Complete)
 	}
 	var said struct{ User, By string }
 	if err := json.Unmarshal(all[len(all)-1].Data, &said); err != nil || said.User != user || said.By == "" {
@@ -64,7 +64,7 @@ func TestOneStreamPerUser(t *testing.T) {
 			newest[user] = st
 		}
 	}
-	hear := func() {
+	publishToAll := func() {
 		t.Helper()
 		r := c.Any().Publish(room, `{}`)
 		for _, st := range newest {
@@ -75,20 +75,20 @@ func TestOneStreamPerUser(t *testing.T) {
 	moveTo(c.Nodes[0])
 	moveTo(c.Nodes[1])
 	moveTo(c.Nodes[1])
-	hear()
+	publishToAll()
 	nobody.Message()
 	for _, victim := range c.Others(c.Nodes[1]) {
 		victim.Kill()
-		hear()
+		publishToAll()
 		victim.Run()
 		c.WaitStable()
-		hear()
+		publishToAll()
 	}
 	moveTo(c.Nodes[2])
-	hear()
+	publishToAll()
 	c.Nodes[1].Kill()
 	moveTo(c.Nodes[0])
-	hear()
+	publishToAll()
 }
 
 // TestUserComesAtOnce opens streams of one user at all nodes at the same time, and checks that only

@@ -100,13 +100,13 @@ func (e *endpoint) serve(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
-	var told struct{ Events []hook }
-	if err := json.Unmarshal(body, &told); err != nil {
+	var got struct{ Events []hook }
+	if err := json.Unmarshal(body, &got); err != nil {
 		e.t.Errorf("%s: %v", body, err)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, h := range told.Events {
+	for _, h := range got.Events {
 		if !e.seen[h.ID] {
 			e.seen[h.ID] = true
 			e.events[h.Room] = append(e.events[h.Room], h)
@@ -114,8 +114,8 @@ func (e *endpoint) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// told returns the events of a room.
-func (e *endpoint) told(room string) []hook {
+// received returns the events of a room.
+func (e *endpoint) received(room string) []hook {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.Clone(e.events[room])
@@ -126,22 +126,22 @@ func (e *endpoint) told(room string) []hook {
 func (e *endpoint) expect(room string, events ...string) {
 	e.t.Helper()
 	want := slices.Sorted(slices.Values(events))
-	wait.Eventually(e.t, fmt.Sprintf("%d events of %s are told", len(events), room), func() error {
-		if told := len(e.told(room)); told < len(events) {
-			return fmt.Errorf("%d are", told)
+	wait.Eventually(e.t, fmt.Sprintf("the endpoint gets %d events of %s", len(events), room), func() error {
+		if got := len(e.received(room)); got < len(events) {
+			return fmt.Errorf("got %d", got)
 		}
 		return nil
 	})
 	var got []string
-	for _, h := range e.told(room) {
+	for _, h := range e.received(room) {
 		got = append(got, h.Type)
 		if (h.Subscriber != nil) != (h.Type == actors.HookJoin || h.Type == actors.HookLeave) || h.Kind != "room" {
-			e.t.Fatalf("told %+v, want kind room, and a subscriber with join and leave alone", h)
+			e.t.Fatalf("got %+v, want kind room, and a subscriber with join and leave alone", h)
 		}
 	}
 	sorted := slices.Sorted(slices.Values(got))
 	if !slices.Equal(sorted, want) || got[0] != events[0] || got[len(got)-1] != events[len(events)-1] {
-		e.t.Fatalf("%s: told %q, want %q", room, got, events)
+		e.t.Fatalf("%s: got %q, want %q", room, got, events)
 	}
 }
 
@@ -185,13 +185,13 @@ func TestWebhookOutage(t *testing.T) {
 	e.start()
 	e.expect(room, "occupied", "join", "join", "leave", "leave", "vacated")
 	var clients []string
-	for _, h := range e.told(room) {
+	for _, h := range e.received(room) {
 		if h.Subscriber != nil {
 			clients = append(clients, h.Type+" "+h.Subscriber.ID)
 		}
 	}
 	if slices.Sort(clients); len(slices.Compact(clients)) != 4 {
-		t.Errorf("told of %q, want two that joined and left", clients)
+		t.Errorf("the endpoint got %q, want two that joined and left", clients)
 	}
 
 	e.stop()

@@ -53,7 +53,7 @@ func startDriver(t *testing.T, path, dir string) string {
 		cmd.Env = append(cmd.Env, "TMPDIR="+dir, "XDG_CONFIG_HOME="+dir, "XDG_CACHE_HOME="+dir)
 		cmd.WaitDelay = time.Second // a child of its own may hold its output open
 		// The driver chooses a port that is free for IPv6. If it is taken for IPv4, the driver ends.
-		port := proctest.Start(t, cmd).Says(`started successfully on port (\d+)|IPv4 port not available`)
+		port := proctest.Start(t, cmd).WaitForOutput(`started successfully on port (\d+)|IPv4 port not available`)
 		if port != "" {
 			return "http://127.0.0.1:" + port
 		}

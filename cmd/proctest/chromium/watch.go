@@ -17,9 +17,9 @@ addEventListener("unhandledrejection", (e) => note("rejected " + e.reason));
 addEventListener("error", (e) => note("error " + (e.message ?? e.target.outerHTML)), true);
 `
 
-// Calm fails the test if the page has run data as code, violated its security policy, or had an
+// WantNoPageErrors fails the test if the page has run data as code, violated its security policy, or had an
 // error. It ignores errors that contain one of the allowed texts.
-func (p *Tab) Calm(allowed ...string) {
+func (p *Tab) WantNoPageErrors(allowed ...string) {
 	p.t.Helper()
 	var trouble []string
 	p.Run(&trouble, "return window.trouble;")
@@ -34,9 +34,9 @@ func expected(complaint string, allowed []string) bool {
 	return slices.ContainsFunc(allowed, func(part string) bool { return strings.Contains(complaint, part) })
 }
 
-// Quiet fails the test if any window has written a problem to the browser's console since the last
+// WantNoConsoleErrors fails the test if any window has written a problem to the browser's console since the last
 // call. It ignores those that contain one of the allowed texts.
-func (p *Tab) Quiet(allowed ...string) {
+func (p *Tab) WantNoConsoleErrors(allowed ...string) {
 	p.t.Helper()
 	var lines []struct{ Level, Source, Message string }
 	p.do(http.MethodPost, "/se/log", object{"type": "browser"}, &lines)

@@ -15,14 +15,14 @@ const fail = (err) => {
   process.exit(1)
 }
 // The producer leaves it to programs to send a request again when the server could not handle it in time.
-const insist = async (...request) => {
+const fetchWithRetry = async (...request) => {
   for (;;) {
     const response = await fetch(...request)
     if (response.status < 500) return response
     await setTimeout(100)
   }
 }
-const producer = new IdempotentProducer(handle, "p", { onError: fail, fetch: insist })
+const producer = new IdempotentProducer(handle, "p", { onError: fail, fetch: fetchWithRetry })
 let ended = false
 process.stdin.on("end", () => (ended = true)).resume()
 const appended = []

@@ -61,8 +61,8 @@ func (b *broker) stop() {
 	}
 }
 
-// produced returns the flags with which a node delivers its messages to the topic out.
-func (b *broker) produced(more ...string) []string {
+// flags returns the flags with which a node delivers its messages to the topic out.
+func (b *broker) flags(more ...string) []string {
 	return append([]string{"--kafka-brokers", b.addr, "--kafka-topic", "out"}, more...)
 }
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Look checks that the page fits into wide and narrow windows. If the test runs with
+// CheckLayout checks that the page fits into wide and narrow windows. If the test runs with
 // -artifacts, it also takes screenshots, in light and dark.
-func (p *Tab) Look(name string) {
+func (p *Tab) CheckLayout(name string) {
 	p.t.Helper()
 	for _, width := range []int{1280, 768, 360} {
 		p.cdp("Emulation.setDeviceMetricsOverride", object{

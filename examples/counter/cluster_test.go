@@ -32,14 +32,14 @@ func threeNodes(t *testing.T, program string) {
 	for _, n := range c.Others(owner) {
 		listeners = append(listeners, n.Record(live))
 	}
-	s := storm{t: t, nodes: c.Nodes, values: make(map[string]int64)}
+	s := load{t: t, nodes: c.Nodes, values: make(map[string]int64)}
 	var work sync.WaitGroup
 	for i := range callers {
 		work.Go(func() { s.call(i) })
 	}
-	s.reaches(total / 3)
+	s.waitFor(total / 3)
 	owner.Kill()
-	s.reaches(total * 2 / 3)
+	s.waitFor(total * 2 / 3)
 	owner.Run()
 	work.Wait()
 	if t.Failed() {
@@ -51,11 +51,11 @@ func threeNodes(t *testing.T, program string) {
 		want[i] = int64(i + 1)
 	}
 	if got := slices.Sorted(maps.Values(s.values)); !slices.Equal(got, want) {
-		t.Errorf("the clients got the answers %d", got)
+		t.Errorf("the clients got the answers %d, want each number once", got)
 	}
 	for _, l := range listeners {
 		if got := valuesOf(t, l.Wait(total, "count")); !slices.Equal(got, want) {
-			t.Errorf("a client got the events %d", got)
+			t.Errorf("a client got the events %d, want each number once, in order", got)
 		}
 	}
 	for _, n := range c.Nodes {
@@ -67,8 +67,8 @@ func threeNodes(t *testing.T, program string) {
 	t.Logf("%d keys, %d attempts without an answer, %d repeated", total, s.failed.Load(), s.repeated.Load())
 }
 
-// storm is the shared state of the clients.
-type storm struct {
+// load is the shared state of the clients.
+type load struct {
 	t        *testing.T
 	nodes    []*nodetest.Node
 	answered atomic.Int64
@@ -79,19 +79,19 @@ type storm struct {
 	values map[string]int64 // guarded by mu; what each key was answered
 }
 
-// reaches waits until this number of increments is answered.
-func (s *storm) reaches(goal int64) {
+// waitFor waits until this number of increments is answered.
+func (s *load) waitFor(goal int64) {
 	s.t.Helper()
 	wait.Eventually(s.t, fmt.Sprintf("%d increments are answered", goal), func() error {
 		if n := s.answered.Load(); n < goal {
-			return fmt.Errorf("%d are", n)
+			return fmt.Errorf("got %d", n)
 		}
 		return nil
 	})
 }
 
 // call makes the increments of a client.
-func (s *storm) call(caller int) {
+func (s *load) call(caller int) {
 	for i := range increments {
 		key := fmt.Sprintf("caller-%d-%d", caller, i)
 		value, ok := s.increment(key)
@@ -113,7 +113,7 @@ func (s *storm) call(caller int) {
 }
 
 // increment sends a request to random nodes until one answers.
-func (s *storm) increment(key string) (value int64, ok bool) {
+func (s *load) increment(key string) (value int64, ok bool) {
 	var a nodetest.Answer
 	err := wait.Poll(wait.Context(s.t), "a node answers", func() (err error) {
 		node := s.nodes[rand.IntN(len(s.nodes))]

@@ -127,7 +127,7 @@ func TestPlainProxies(t *testing.T) {
 					st.Want(r)
 					sent = append(sent, r)
 				}
-				eachItsOwn(t, proxy, sent)
+				checkSeparateStreams(t, proxy, sent)
 				end.by()
 				if err := readUntilBroken(st); err != nil {
 					t.Errorf("the server %s: %v", end.how, err)
@@ -138,9 +138,9 @@ func TestPlainProxies(t *testing.T) {
 	}
 }
 
-// eachItsOwn opens several streams at the same time, each with another last id, and checks that
+// checkSeparateStreams opens several streams at the same time, each with another last id, and checks that
 // each gets its own messages.
-func eachItsOwn(t *testing.T, proxy *nodetest.Node, sent []nodetest.Receipt) {
+func checkSeparateStreams(t *testing.T, proxy *nodetest.Node, sent []nodetest.Receipt) {
 	t.Helper()
 	var back []*nodetest.Stream
 	for _, r := range sent[:len(sent)-1] {
