@@ -28,10 +28,7 @@ func BuildIn(dir, program string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, filepath.Base(full))
-	args := []string{"build", "-ldflags=-s -w", "-o", path} // links faster, and stack traces stay complete
-	if Race {
-		args = append(args, "-race")
-	}
+	args := append([]string{"build", "-o", path}, BuildFlags()...)
 	cmd := exec.Command("go", append(args, program)...)
 	if filepath.IsAbs(program) { // the folder may be in another module
 		cmd = exec.Command("go", append(args, ".")...)
@@ -42,6 +39,10 @@ func BuildIn(dir, program string) (string, error) {
 	}
 	return path, nil
 }
+
+// BuildFlags returns flags for the go tool, with which it reuses the packages that were compiled for
+// the test. It links faster without debug information; stack traces do not need that.
+func BuildFlags() []string { return []string{fmt.Sprint("-race=", Race), "-ldflags=-s -w"} }
 
 // Main calls prepare with a temporary directory, runs the tests of a package, removes the
 // directory, and returns the exit code.

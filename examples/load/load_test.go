@@ -83,6 +83,7 @@ func write(t *testing.T, path, text string) {
 func TestScript(t *testing.T) {
 	program := proctest.Build(t, "../../cmd/parlor")
 	n := nodetest.Start(t, program, "serve")
+	t.Run("failures", func(t *testing.T) { seesFailures(t, n) })
 	got := run(t, "NODES="+n.URL("/")+", "+n.URL(""))
 	want := map[string]float64{"sse_connection_success": 1, "publish_success": 1}
 	for name, value := range want {
@@ -137,9 +138,8 @@ func TestScriptStages(t *testing.T) {
 	}
 }
 
-func TestScriptSeesFailures(t *testing.T) {
-	program := proctest.Build(t, "../../cmd/parlor")
-	n := nodetest.Start(t, program, "serve")
+// seesFailures checks that the script counts streams and publishes that fail.
+func seesFailures(t *testing.T, n *nodetest.Node) {
 	for name, environ := range map[string][]string{
 		"nobody there":        {"NODES=http://127.0.0.1:1"},
 		"refused":             {"NODES=" + n.URL(""), "ROOM=a%0Ab"},

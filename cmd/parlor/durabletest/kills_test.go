@@ -36,11 +36,11 @@ func TestOwnersAreKilled(t *testing.T) {
 		victim.Run()
 		all.WaitStable()
 	}
-	if code, err := conformance.Process.Wait(t.Context()); code != 0 || err != nil {
-		t.Errorf("the conformance suite failed: %v\n%s", err, conformance.Said())
-	}
 	for _, c := range clients {
 		c.check(t, all.Nodes)
+	}
+	if code, err := conformance.Process.Wait(t.Context()); code != 0 || err != nil {
+		t.Errorf("the conformance suite failed: %v\n%s", err, conformance.Said())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 // TestClusterAddresses checks that nodes form a cluster at IPv6 addresses and at host names.
 func TestClusterAddresses(t *testing.T) {
+	t.Parallel()
 	for _, host := range []string{"::1", "localhost"} {
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 // starts the cluster again from the remaining nodes. Their messages must keep their ids, and new
 // nodes must get copies.
 func TestClusterRecovers(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct{ size, left int }{{3, 1}, {5, 2}} {
 		t.Run(fmt.Sprintf("%d of %d", tc.left, tc.size), func(t *testing.T) {
 			t.Parallel()

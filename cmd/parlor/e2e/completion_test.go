@@ -9,6 +9,7 @@ import (
 
 // TestCompletion checks the scripts of parlor completion in real shells.
 func TestCompletion(t *testing.T) {
+	t.Parallel()
 	for shell, script := range map[string]string{
 		"bash": `eval "$("$1" completion bash)"
 			COMP_LINE="$1 $2" COMP_POINT=$((${#1} + 1 + ${#2}))

@@ -30,7 +30,7 @@ setInterval(() => {}, 1000);
 // the server restarts, and gets exactly the messages that it missed.
 func TestEventSource(t *testing.T) {
 	t.Parallel()
-	if err := exec.Command("node", "--experimental-eventsource", "-e", "new EventSource('http://127.0.0.1:1').Close()").Run(); err != nil {
+	if err := exec.Command("node", "--experimental-eventsource", "-e", "new EventSource('http://127.0.0.1:1').close()").Run(); err != nil {
 		t.Skip("no EventSource to test with: install Node.js 20 or later")
 	}
 	s := start(t)

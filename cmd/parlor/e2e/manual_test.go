@@ -66,7 +66,7 @@ func TestManual(t *testing.T) {
 func goTool(t *testing.T, page, command string, files ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	args := []string{command, "-o", filepath.Join(dir, "program")}
+	args := append([]string{command, "-o", filepath.Join(dir, "program")}, proctest.BuildFlags()...)
 	for i, code := range files {
 		name := filepath.Join(dir, []string{"main.go", "main_test.go"}[i])
 		if err := os.WriteFile(name, []byte(code), 0o600); err != nil {

@@ -15,6 +15,7 @@ type Browser struct {
 	t       *testing.T
 	session webdriver
 	home    string // handle of the window that it began with, which stays
+	current string // handle of the window that gets commands
 }
 
 // Start starts a browser, and skips the test where there is none.
@@ -79,15 +80,21 @@ func (b *Browser) NewTab(url string) *Tab {
 	b.t.Helper()
 	// The window that had the last command may be closed, and nothing works there.
 	var created struct{ Handle string }
-	err := b.session.call(http.MethodPost, "/window", object{"handle": b.home}, nil)
-	if err == nil {
-		err = b.session.call(http.MethodPost, "/window/new", object{"type": "window"}, &created)
-	}
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	tab := &Tab{t: b.t, session: b.session, handle: created.Handle}
+	b.do(b.home, http.MethodPost, "/window/new", object{"type": "window"}, &created)
+	tab := &Tab{t: b.t, browser: b, handle: created.Handle}
 	tab.cdp("Page.addScriptToEvaluateOnNewDocument", object{"source": watchScript}, nil)
 	tab.Open(url)
 	return tab
+}
+
+// do gives a command to a window.
+func (b *Browser) do(window, method, path string, in, out any) {
+	b.t.Helper()
+	if b.current != window {
+		b.current = window
+		b.do(window, http.MethodPost, "/window", object{"handle": window}, nil)
+	}
+	if err := b.session.call(method, path, in, out); err != nil {
+		b.t.Fatal(err)
+	}
 }

@@ -3,6 +3,7 @@ package chromium
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
@@ -11,20 +12,14 @@ import (
 // Tab is a window of a browser.
 type Tab struct {
 	t       *testing.T
-	session webdriver
+	browser *Browser
 	handle  string
 }
 
 // do gives a command to this window.
 func (p *Tab) do(method, path string, in, out any) {
 	p.t.Helper()
-	err := p.session.call(http.MethodPost, "/window", object{"handle": p.handle}, nil)
-	if err == nil {
-		err = p.session.call(method, path, in, out)
-	}
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	p.browser.do(p.handle, method, path, in, out)
 }
 
 // cdp sends a command of the DevTools protocol, which can do more than WebDriver.
@@ -64,11 +59,17 @@ func (p *Tab) Click(css string) {
 	p.do(http.MethodPost, p.find(css)+"/click", nil, nil)
 }
 
-// Write types text into a field, in place of what it holds.
+// Write types text into a field, in place of what it holds. It pastes a long text, such as a
+// token, because each key takes several milliseconds.
 func (p *Tab) Write(css, text string) {
 	p.t.Helper()
 	field := p.find(css)
 	p.do(http.MethodPost, field+"/clear", nil, nil)
+	if len(text) > 40 && !strings.Contains(text, "\n") {
+		p.Run(nil, "document.querySelector(arguments[0]).focus();", css)
+		p.cdp("Input.insertText", object{"text": text}, nil)
+		return
+	}
 	p.do(http.MethodPost, field+"/value", object{"text": text}, nil)
 }
 
