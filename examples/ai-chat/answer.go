@@ -24,7 +24,7 @@ type Answer struct {
 
 func (a *Answer) save(ctx *actors.Context) error { return ctx.Storage().PutJSON(a.Key, a) }
 
-// write writes the answer, from where an earlier owner of the room has got to.
+// write writes the answer. It continues where an earlier owner of the room stopped.
 func (a *Answer) write(w *actors.Work) error {
 	if !a.Asked {
 		if _, err := a.send(w, http.MethodPut, http.Header{"Content-Type": {"text/plain"}}, ""); err != nil {

@@ -18,7 +18,7 @@ const isOpen = `document.getElementById("state").dataset.state === "open"`
 func join(b *chromium.Browser, n *nodetest.Node, name string) *chromium.Tab {
 	tab := b.NewTab(n.URL("/"))
 	tab.Write("#name", name)
-	tab.Click("#door button")
+	tab.Click("#join button")
 	tab.Until(isOpen)
 	return tab
 }

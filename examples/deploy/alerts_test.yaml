@@ -1,4 +1,4 @@
-# What wakes somebody, and what does not: promtool test rules alerts_test.yaml
+# Tests of which alerts fire, and which do not: promtool test rules alerts_test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:

@@ -93,8 +93,13 @@ func (a *aggregation) produce(ctx context.Context, s summary, events []event) er
 	return nil
 }
 
-// close leaves the group. It stops waiting when ctx ends.
-func (a *aggregation) close(ctx context.Context) {
+// closeTimeout is the maximum time to leave the consumer group.
+const closeTimeout = 5 * time.Second
+
+// close leaves the group.
+func (a *aggregation) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
 	a.client.AllowRebalance()
 	if err := a.client.LeaveGroupContext(ctx); err != nil {
 		a.log.Warn("could not leave the consumer group", "err", err)
@@ -103,7 +108,7 @@ func (a *aggregation) close(ctx context.Context) {
 	a.pulse.Close()
 }
 
-// retryEvery is the time between two attempts to write a summary.
+// retryEvery is the time between two attempts to write a summary, or to start the counter.
 const retryEvery = time.Second
 
 // collector collects events in windows. It writes a summary when the window is full or its time is
@@ -166,8 +171,10 @@ func (c *collector) finish(ctx context.Context) {
 			return
 		}
 		c.log.Warn("could not write a summary", "id", s.ID, "err", err)
-		if pause(ctx, retryEvery) != nil {
+		select {
+		case <-ctx.Done():
 			return
+		case <-time.After(retryEvery):
 		}
 	}
 }
@@ -188,16 +195,4 @@ func (c *collector) current() current {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.w.current()
-}
-
-// pause waits. It returns the error of ctx if ctx ends before.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
 }

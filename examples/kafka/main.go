@@ -39,14 +39,11 @@ func main() {
 		Routes: background.open,
 		Started: func(ctx context.Context, n *serve.Node) error {
 			rooms.open(n.Rooms())
-			background.run(ctx, func(ctx context.Context) { startCounter(ctx, n.Rooms(), n.Logger()) })
+			background.run(ctx, n)
 			return nil
 		},
 	})
 }
-
-// closeTimeout is the maximum time to leave the consumer group.
-const closeTimeout = 5 * time.Second
 
 // background is the work of a node beside its rooms. The aggregation is nil without brokers.
 type background struct{ aggregation *aggregation }
@@ -77,18 +74,14 @@ func (b *background) open(n *serve.Node) ([]httpfront.Route, error) {
 	return nil, err
 }
 
-// run runs the aggregation and another function until ctx ends.
-func (b *background) run(ctx context.Context, other func(context.Context)) {
+// run starts the counter, and runs the aggregation until ctx ends.
+func (b *background) run(ctx context.Context, n *serve.Node) {
 	var work sync.WaitGroup
-	work.Go(func() { other(ctx) })
+	defer work.Wait()
+	work.Go(func() { startCounter(ctx, n.Rooms(), n.Logger()) })
 	if b.aggregation != nil {
-		work.Go(func() { b.aggregation.run(ctx) })
-	}
-	work.Wait()
-	if b.aggregation != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-		defer cancel()
-		b.aggregation.close(ctx)
+		b.aggregation.run(ctx)
+		b.aggregation.close()
 	}
 }
 
@@ -117,15 +110,10 @@ func (r *rooms) publish(ctx context.Context, p actors.Publication) error {
 	return err
 }
 
-// retryInterval is the time between two attempts to start the counter.
-const retryInterval = time.Second
-
 // startCounter starts the counter's room, and repeats this until it succeeds. All nodes do this,
 // because the first request must come from one of them. Afterwards the room continues by itself, at
 // any node.
 func startCounter(ctx context.Context, system *actors.System, log *slog.Logger) {
-	ticker := time.NewTicker(retryInterval)
-	defer ticker.Stop()
 	for {
 		_, err := system.Call(ctx, actors.Call{
 			Room:   persistence.RoomKey{Kind: counterKind, Name: counterRoom},
@@ -138,7 +126,7 @@ func startCounter(ctx context.Context, system *actors.System, log *slog.Logger) 
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(retryEvery):
 		}
 	}
 }

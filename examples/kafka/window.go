@@ -46,13 +46,10 @@ func (w *window) deadline() (time.Time, bool) {
 
 // forget removes the events of partitions that another node reads from now on.
 func (w *window) forget(partitions []int32) {
-	var kept []event
-	for _, e := range w.events {
-		if !slices.Contains(partitions, e.record.Partition) {
-			kept = append(kept, e)
-		}
-	}
-	w.events = kept
+	// A summary that is being written may still use the old slice.
+	w.events = slices.DeleteFunc(slices.Clone(w.events), func(e event) bool {
+		return slices.Contains(partitions, e.record.Partition)
+	})
 }
 
 // valueOf returns the number of an event: payload.times or value, or 0 if there is none.

@@ -47,7 +47,7 @@ func ownerDies(t *testing.T, c *nodetest.Cluster, id string) {
 	}
 	owner.Kill()
 	// A client that has a number of the new owner gets all later ones.
-	first := left[0].from(stamp(time.Now()))
+	first := left[0].from(actors.Timestamp(time.Now()))
 	second := left[1].from(first.Timestamp)
 	if second != first && left[0].from(second.Timestamp) != second {
 		t.Errorf("only one of two gets %s", second.data)

@@ -88,7 +88,7 @@ func pageRoutes() ([]httpfront.Route, error) {
 // some clients compare it as text.
 func greeting(id string, now time.Time) []byte {
 	data := append([]byte(`{"type": "connected", "streamId": `), quote(id)...)
-	data = append(data, `, "timestamp": "`+stamp(now)+`"}`...)
+	data = append(data, `, "timestamp": "`+actors.Timestamp(now)+`"}`...)
 	return sse.AppendEvent(nil, sse.Event{Data: data})
 }
 

@@ -148,7 +148,7 @@ func nothingKept(t *testing.T, program string) {
 	l.next()
 	l.Close()
 	untilListeners(t, n, "test1", 0)
-	began := stamp(time.Now())
+	began := actors.Timestamp(time.Now())
 	if s := listen(t, n, "test1").next(); s.Timestamp < began {
 		t.Errorf("a new client got %s, want nothing from before %s", s.data, began)
 	}

@@ -57,11 +57,8 @@ func (*stream) Update(ctx *actors.Context) (any, error) {
 
 // draw returns a random number for a stream.
 func draw(id string, now time.Time) number {
-	return number{Number: minNumber + rand.IntN(maxNumber-minNumber+1), Timestamp: stamp(now), ID: id}
+	return number{Number: minNumber + rand.IntN(maxNumber-minNumber+1), Timestamp: actors.Timestamp(now), ID: id}
 }
-
-// stamp formats a time like JavaScript.
-func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
 // Publish implements actors.Publisher. It refuses all messages, because only the room itself sends
 // numbers.

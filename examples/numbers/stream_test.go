@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/actors"
 )
 
 var moment = time.Date(2026, 1, 2, 16, 4, 5, 67_000_000, time.FixedZone("", 3600))
@@ -25,7 +27,7 @@ func TestDraw(t *testing.T) {
 }
 
 func TestNumberAsJSON(t *testing.T) {
-	b, err := json.Marshal(number{Number: 451, Timestamp: stamp(moment), ID: "test1"})
+	b, err := json.Marshal(number{Number: 451, Timestamp: actors.Timestamp(moment), ID: "test1"})
 	if want := `{"number":451,"timestamp":"2026-01-02T15:04:05.067Z","id":"test1"}`; err != nil || string(b) != want {
 		t.Errorf("got %s, %v, want %s", b, err, want)
 	}

@@ -80,7 +80,7 @@ func answer(w http.ResponseWriter, err error, v any) {
 
 // read decodes the body of a request, which must be exactly one JSON object. If it returns false,
 // it has already answered with an error.
-func read(w http.ResponseWriter, r *http.Request, v any, mistake string) bool {
+func read(w http.ResponseWriter, r *http.Request, v any, problem string) bool {
 	contentType, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil || contentType != "application/json" {
 		fail(w, http.StatusUnsupportedMediaType, "The Content-Type must be application/json")
@@ -88,7 +88,7 @@ func read(w http.ResponseWriter, r *http.Request, v any, mistake string) bool {
 	}
 	dec := json.NewDecoder(r.Body)
 	if dec.Decode(v) != nil || dec.Decode(new(json.RawMessage)) != io.EOF {
-		fail(w, http.StatusBadRequest, mistake)
+		fail(w, http.StatusBadRequest, problem)
 		return false
 	}
 	return true

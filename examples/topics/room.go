@@ -130,9 +130,7 @@ func (t *topicsRoom) setAlarm(ctx *actors.Context) error {
 
 // sorted returns the topics sorted and without duplicates.
 func sorted(topics []string) []string {
-	topics = slices.Clone(topics)
-	slices.Sort(topics)
-	return slices.Compact(topics)
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
 // answerJSON returns a function that sends a value as JSON, unless there is an error.
@@ -202,7 +200,7 @@ const maxTopics = 100
 var topicName = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,64}$`)
 
 // checkTopics returns what is wrong with the topics of a request, or "".
-func checkTopics(topics []string) (mistake string) {
+func checkTopics(topics []string) (problem string) {
 	switch {
 	case len(topics) == 0:
 		return "Topics array is required"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
@@ -109,8 +110,8 @@ func topicsOf(w http.ResponseWriter, r *http.Request) ([]string, bool) {
 	if !read(w, r, &body, "Topics must be an array of strings") {
 		return nil, false
 	}
-	if mistake := checkTopics(body.Topics); mistake != "" {
-		fail(w, http.StatusBadRequest, mistake)
+	if problem := checkTopics(body.Topics); problem != "" {
+		fail(w, http.StatusBadRequest, problem)
 		return nil, false
 	}
 	return body.Topics, true
@@ -241,9 +242,7 @@ func (a *api) notify(w http.ResponseWriter, r *http.Request, _ user) {
 	if !read(w, r, &body, "userId, text and priority must be strings") {
 		return
 	}
-	if body.Priority == "" {
-		body.Priority = "normal"
-	}
+	body.Priority = cmp.Or(body.Priority, "normal")
 	switch {
 	case !validUserID(body.UserID):
 		fail(w, http.StatusBadRequest, "userId is not valid")

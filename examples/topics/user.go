@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"net/url"
@@ -9,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 	"github.com/parlor-sse/parlor/httpfront/auth"
@@ -100,8 +100,7 @@ func idOf(raw json.RawMessage) string {
 
 // validUserID reports whether a text can be the id of a user.
 func validUserID(text string) bool {
-	control := func(r rune) bool { return r < ' ' || r >= 0x7f && r < 0xa0 }
-	return text != "" && len(text) <= maxUserID && bytes.IndexFunc([]byte(text), control) < 0
+	return text != "" && len(text) <= maxUserID && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
 // unknownUser is the reason why a request has no valid user. The client gets this text.

@@ -18,7 +18,7 @@ new EventSource(api).addEventListener("data", (event) => {
 function Page() {
   const { messages, sendMessage, resumeStream, status, error } = useChat({ chat });
   const [question, setQuestion] = useState("");
-  const offline = error instanceof TypeError; // so fetch reports a broken connection
+  const offline = error instanceof TypeError; // this is how fetch reports a broken connection
   const busy = offline || status === "submitted" || status === "streaming";
 
   // The page tries again: to ask, or to read the answer.

@@ -40,7 +40,7 @@ export async function* read(url, live) {
   }
 }
 
-// send repeats a request until the server is there, and has time for it.
+// send repeats a request until the server is reachable and not overloaded.
 export async function send(url, options) {
   for (;;) {
     try {

@@ -111,14 +111,14 @@ function join() {
   history.replaceState(null, "", `?${new URLSearchParams({ room })}`);
   document.title = `${room} · Chat`;
   $("title").textContent = room;
-  $("door").hidden = true;
+  $("join").hidden = true;
   $("chat").hidden = false;
   $("text").focus();
   listen();
   catchUp();
 }
 
-$("door").addEventListener("submit", (event) => {
+$("join").addEventListener("submit", (event) => {
   event.preventDefault();
   join();
 });
@@ -134,4 +134,4 @@ $("leave").addEventListener("click", () => {
 
 $("room").value = new URLSearchParams(location.search).get("room") ?? $("room").value;
 $("name").value = sessionStorage.getItem("name") ?? "";
-if ($("name").value !== "" && $("door").checkValidity()) join();
+if ($("name").value !== "" && $("join").checkValidity()) join();

@@ -1,5 +1,5 @@
-// What the load test imports from k6, as far as it needs it, over real requests: k6's calls
-// return when they are done, so each is a process of its own.
+// Replacements for the functions of k6 that the load test uses. They send real requests. The calls
+// of k6 are synchronous, so each request runs in a child process.
 import { execFileSync } from "node:child_process";
 
 function request(url, method, headers, body) {
