@@ -15,6 +15,7 @@ import (
 
 // TestAlerts checks the alert rules with promtool, and runs their tests.
 func TestAlerts(t *testing.T) {
+	t.Parallel()
 	promtool := proctest.LookPath(t, "promtool", "prometheus")
 	for _, args := range [][]string{{"check", "rules", "alerts.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
 		if out, err := exec.Command(promtool, args...).CombinedOutput(); err != nil {

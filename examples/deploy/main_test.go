@@ -16,6 +16,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // TestFiles builds the program once for all tests.
 func TestFiles(t *testing.T) {
+	t.Parallel()
 	program := proctest.Build(t, "../../cmd/parlor")
 	keys := makeKeys(t, program)
 	token := makeToken(t, program, keys)
