@@ -84,7 +84,7 @@ func (s *System) openCluster(rooms *room.Config) error {
 		View: c.view, Changed: c.changed, Applied: c.applied.Load,
 		Send: c.peers.SendToReplica, SendLarge: c.peers.SendReplicas,
 		Awake: func(key persistence.RoomKey) bool { return s.rooms.IsAwake(key) }, Confirm: c.confirmOwned,
-		PutOff: s.metrics.handoverBusy, Logger: s.log,
+		Postponed: s.metrics.handoverBusy, Logger: s.log,
 	})
 	return nil
 }
@@ -213,7 +213,7 @@ func (c *clustered) moved(from string, m *rpc.ToReplica) {
 	case *rpc.ToReplica_Adopted:
 		c.handover.Adopted(k.Adopted.Ring, rpc.Keys(k.Adopted.Rooms))
 	case *rpc.ToReplica_Pull:
-		c.handover.Pulls(from, k.Pull)
+		c.handover.ServePull(from, k.Pull)
 	case *rpc.ToReplica_Pulled:
 		c.handover.Pulled(from, k.Pulled)
 	default:

@@ -51,7 +51,7 @@ func TestPresenceOfSeveralRooms(t *testing.T) {
 	b := open(t, memory(t, 10), nil)
 	b.connect(whose("", "x", "b")).greeted()
 	s := b.connect(watching("w", "a", "b")).greeted()
-	crowds := map[string]*presenceView{"a": {stream: s, room: "a"}, "b": {stream: s, room: "b"}}
+	views := map[string]*presenceView{"a": {stream: s, room: "a"}, "b": {stream: s, room: "b"}}
 	seen := map[string]string{}
 	for seen["a"] != "[w]" || seen["b"] != "[w x]" {
 		e := s.next()
@@ -63,7 +63,7 @@ func TestPresenceOfSeveralRooms(t *testing.T) {
 			t.Fatalf("%+v %s, %v", e, e.Data, err)
 		}
 		e.Data = tagged.Data
-		c := crowds[tagged.Room]
+		c := views[tagged.Room]
 		c.take(e)
 		seen[tagged.Room] = fmt.Sprint(c.clients())
 	}

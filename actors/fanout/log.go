@@ -11,9 +11,9 @@ import (
 
 // Frame is one rendered event. It may be in many logs at once.
 type Frame struct {
-	Chunk Chunk
-	Note  any  // given to Source.Gap if a stream skips the frame; nil if that does not matter
-	Aside bool // not a message, so it does not count for Config.Keep
+	Chunk     Chunk
+	Note      any  // given to Source.Gap if a stream skips the frame; nil if that does not matter
+	Transient bool // not a message, so it does not count for Config.Keep
 }
 
 // Limits say how far a stream may fall behind the log while its peer does not read.
@@ -340,7 +340,7 @@ func (l *Log) skip(c coding, ordinal, until uint64, keep int, dst []byte) (next 
 		if l.lagBytesLocked(next-1)-l.lagBytesLocked(until) > uint64(l.limits.Bytes/2) || until-next >= uint64(max(1, l.limits.Messages/2)) {
 			break
 		}
-		if f.Note != nil && !f.Aside {
+		if f.Note != nil && !f.Transient {
 			keep--
 		}
 		next--

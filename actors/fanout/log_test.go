@@ -191,7 +191,7 @@ func TestSkipAside(t *testing.T) {
 	defer l.Release(first)
 	for n := range 20 {
 		f := frameOf(n)
-		f.Aside = n%2 == 1
+		f.Transient = n%2 == 1
 		l.Append(f)
 	}
 	next, _, ok := l.skip(!chunked, first, toEnd, 1, nil)

@@ -13,14 +13,14 @@ import (
 	"github.com/parlor-sse/parlor/cluster/secretfile"
 )
 
-// judgeVariable lets the test program check the file with descriptor 4 and print the result.
-const judgeVariable = "SECRETFILE_TEST_JUDGE"
+// checkVariable lets the test program check the file with descriptor 4 and print the result.
+const checkVariable = "SECRETFILE_TEST_CHECK"
 
 // nobody is the id of the user and group without any files.
 const nobody = 65534
 
 func TestMain(m *testing.M) {
-	if os.Getenv(judgeVariable) == "" {
+	if os.Getenv(checkVariable) == "" {
 		os.Exit(m.Run())
 	}
 	info, err := os.NewFile(4, "secret").Stat()
@@ -75,7 +75,7 @@ func asNobody(t *testing.T, owner int, mode fs.FileMode) string {
 	}
 	defer secret.Close()
 	cmd := exec.Command("/proc/self/fd/3")
-	cmd.Env = []string{judgeVariable + "=1"}
+	cmd.Env = []string{checkVariable + "=1"}
 	cmd.Dir = "/"
 	cmd.ExtraFiles = []*os.File{self, secret}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}

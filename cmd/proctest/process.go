@@ -68,7 +68,7 @@ func Adopt(t *testing.T, started *nodes.Process) *Process {
 	p := &Process{Process: started, t: t}
 	t.Cleanup(func() {
 		p.Process.Kill()
-		said := p.Said()
+		said := p.Printed()
 		for _, sign := range []string{"WARNING: DATA RACE", "panic:", "fatal error:", "panicked"} {
 			if strings.Contains(said, sign) {
 				t.Errorf("%s wrote %q", p.Cmd.Path, sign)
@@ -110,7 +110,7 @@ func (p *Process) WaitForOutput(pattern string) string {
 	var found []string
 	p.eventually("prints "+pattern, func() error {
 		if found = re.FindStringSubmatch(p.Stdout.String()); found == nil {
-			return fmt.Errorf("it has printed %q", p.Said())
+			return fmt.Errorf("it has printed %q", p.Printed())
 		}
 		return nil
 	})

@@ -100,12 +100,12 @@ func hideTokens(t *testing.T, at *nodetest.Node, service *proctest.Process, star
 			}
 		}
 		wait.Eventually(t, "the proxy has logged the requests", func() error {
-			if said := p.service.Said(); !strings.Contains(said, "GET /connect") || !strings.Contains(said, "GET /rooms") {
+			if said := p.service.Printed(); !strings.Contains(said, "GET /connect") || !strings.Contains(said, "GET /rooms") {
 				return fmt.Errorf("it wrote %s", said)
 			}
 			return nil
 		})
-		if said := p.service.Said(); strings.Contains(said, secret) {
+		if said := p.service.Printed(); strings.Contains(said, secret) {
 			t.Errorf("%s wrote %s, want it without the token", p.at.Name, said)
 		}
 	}

@@ -15,7 +15,7 @@ func logs(t *testing.T, program string) {
 	n.Open("/sse/test1")
 	for _, want := range []string{`msg="client connected" component=numbers stream=test1`, `msg=number component=rooms room=test1`} {
 		wait.Eventually(t, "the log has "+want, func() error {
-			if said := n.Said(); !strings.Contains(said, want) {
+			if said := n.Printed(); !strings.Contains(said, want) {
 				return fmt.Errorf("it is\n%s", said)
 			}
 			return nil

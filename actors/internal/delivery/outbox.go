@@ -173,13 +173,13 @@ func (o *Outbox) nextTry(plans []queuePlan) int64 {
 }
 
 // Sleeps reports whether the room may sleep: everything is delivered, or the rest waits for a time
-// at which the room is woken. The storage may have to be cleaned up first: see Tidy.
+// at which the room is woken. The storage may have to be cleaned up first: see IsClean.
 func (o *Outbox) Sleeps(now int64) bool { return !o.hasRecords() || o.nextTry(nil) > now+checkInterval }
 
-// Tidy reports whether the storage is right for a room that sleeps. If nothing is left, the outbox
+// IsClean reports whether the storage is right for a room that sleeps. If nothing is left, the outbox
 // must have no items and no time to wake. Otherwise the time to wake must be that of the next try.
 // If the storage is not right, an empty turn with Last corrects it.
-func (o *Outbox) Tidy() bool {
+func (o *Outbox) IsClean() bool {
 	if o.hasRecords() {
 		return o.checkpoint.wake == o.nextTry(nil)
 	}

@@ -264,7 +264,7 @@ func TestOutboxModel(t *testing.T) {
 				m.commit(len(m.pending))
 			}
 			m.check()
-			if !m.outbox.Tidy() || m.stored.Alarm != m.alarm || int(m.stored.Items) != m.user {
+			if !m.outbox.IsClean() || m.stored.Alarm != m.alarm || int(m.stored.Items) != m.user {
 				t.Errorf("left: %d items, of the behaviour %d; alarm %v, of the behaviour %v", m.stored.Items, m.user, m.stored.Alarm, m.alarm)
 			}
 			m.outbox.Close()

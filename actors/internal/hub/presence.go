@@ -101,7 +101,7 @@ func (h *hub) feedPresence(data []byte) {
 		if rendered[f.framing].IsZero() {
 			rendered[f.framing] = fanout.NewChunk(renderTransient(f.framing, h.key.Name, presenceEvent, data))
 		}
-		f.append(fanout.Frame{Chunk: rendered[f.framing], Note: h, Aside: true})
+		f.append(fanout.Frame{Chunk: rendered[f.framing], Note: h, Transient: true})
 	}
 }
 

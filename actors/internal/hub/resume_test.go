@@ -83,7 +83,7 @@ func TestJudge(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := tt.w.resumeAt(tt.id); got != tt.want {
-				t.Errorf("judge(%v) = %+v, want %+v", tt.id, got, tt.want)
+				t.Errorf("resumeAt(%v) = %+v, want %+v", tt.id, got, tt.want)
 			}
 		})
 	}

@@ -57,7 +57,7 @@ func ownerMessage(room persistence.RoomKey, msg any) *rpc.FromOwner {
 	case hub.Messages:
 		o.Kind = &rpc.FromOwner_Messages{Messages: &rpc.Messages{Records: rpc.RecordsOf(m)}}
 	case hub.Transient:
-		o.Kind = &rpc.FromOwner_Aside{Aside: &rpc.Aside{Event: m.Event, Data: m.Data, To: recipientsOf(m.To)}}
+		o.Kind = &rpc.FromOwner_Transient{Transient: &rpc.Transient{Event: m.Event, Data: m.Data, To: recipientsOf(m.To)}}
 	case hub.State:
 		o.Kind = &rpc.FromOwner_Attached{Attached: &rpc.Attached{
 			Number: m.Number, Lineage: rpc.LineageOf(m.Lineage), Past: m.Past, Last: rpc.PositionOf(m.Last), History: rpc.RecordsOf(m.History),
@@ -84,12 +84,12 @@ func readOwner(node string, o *rpc.FromOwner) any {
 	switch k := o.Kind.(type) {
 	case *rpc.FromOwner_Messages:
 		return hub.Messages(rpc.Records(k.Messages.Records))
-	case *rpc.FromOwner_Aside:
-		to := recipientsIn(node, k.Aside.To)
-		if to.Everybody() && k.Aside.To != nil { // only newer versions know whom it is for
+	case *rpc.FromOwner_Transient:
+		to := recipientsIn(node, k.Transient.To)
+		if to.Everybody() && k.Transient.To != nil { // only newer versions know whom it is for
 			return nil
 		}
-		return hub.Transient{Event: k.Aside.Event, Data: k.Aside.Data, To: to}
+		return hub.Transient{Event: k.Transient.Event, Data: k.Transient.Data, To: to}
 	case *rpc.FromOwner_Attached:
 		m := k.Attached
 		return hub.State{

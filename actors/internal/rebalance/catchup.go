@@ -146,8 +146,8 @@ func (r *Rebalancer) Pulled(from string, m *rpc.Pulled) {
 	}
 }
 
-// Pulls sends a learner the next page of rooms that this node owns and the learner will hold.
-func (r *Rebalancer) Pulls(learner string, m *rpc.Pull) {
+// ServePull sends a learner the next page of rooms that this node owns and the learner will hold.
+func (r *Rebalancer) ServePull(learner string, m *rpc.Pull) {
 	if r.cfg.Applied() != m.Ring {
 		return
 	}

@@ -41,8 +41,8 @@ type Config struct {
 	Awake   func(persistence.RoomKey) bool
 	Confirm func(context.Context, persistence.RoomKey) bool
 
-	PutOff prometheus.Counter // requests of other nodes that were not served
-	Logger *slog.Logger
+	Postponed prometheus.Counter // requests of other nodes that were not served
+	Logger    *slog.Logger
 }
 
 // Rebalancer moves rooms when the ring changes, as the package comment describes.
@@ -132,7 +132,7 @@ func (r *Rebalancer) serve(f func()) {
 			f()
 		})
 	default:
-		r.cfg.PutOff.Inc()
+		r.cfg.Postponed.Inc()
 	}
 }
 

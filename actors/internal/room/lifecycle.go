@@ -148,7 +148,7 @@ func (r *room) cleanOutbox() bool {
 	if !r.outbox.Sleeps(r.now()) {
 		return false
 	}
-	if !r.outbox.Tidy() {
+	if !r.outbox.IsClean() {
 		_ = r.append(persistence.Turn{}, pendingTurn{last: true}) // trySleep runs again soon
 		return false
 	}

@@ -1948,7 +1948,7 @@ type FromOwner struct {
 	//
 	//	*FromOwner_Attached
 	//	*FromOwner_Messages
-	//	*FromOwner_Aside
+	//	*FromOwner_Transient
 	//	*FromOwner_Close
 	//	*FromOwner_Presence
 	//	*FromOwner_Lost
@@ -2020,10 +2020,10 @@ func (x *FromOwner) GetMessages() *Messages {
 	return nil
 }
 
-func (x *FromOwner) GetAside() *Aside {
+func (x *FromOwner) GetTransient() *Transient {
 	if x != nil {
-		if x, ok := x.Kind.(*FromOwner_Aside); ok {
-			return x.Aside
+		if x, ok := x.Kind.(*FromOwner_Transient); ok {
+			return x.Transient
 		}
 	}
 	return nil
@@ -2077,8 +2077,8 @@ type FromOwner_Messages struct {
 	Messages *Messages `protobuf:"bytes,3,opt,name=messages,oneof"`
 }
 
-type FromOwner_Aside struct {
-	Aside *Aside `protobuf:"bytes,4,opt,name=aside,oneof"`
+type FromOwner_Transient struct {
+	Transient *Transient `protobuf:"bytes,4,opt,name=transient,oneof"`
 }
 
 type FromOwner_Close struct {
@@ -2101,7 +2101,7 @@ func (*FromOwner_Attached) isFromOwner_Kind() {}
 
 func (*FromOwner_Messages) isFromOwner_Kind() {}
 
-func (*FromOwner_Aside) isFromOwner_Kind() {}
+func (*FromOwner_Transient) isFromOwner_Kind() {}
 
 func (*FromOwner_Close) isFromOwner_Kind() {}
 
@@ -2285,8 +2285,8 @@ func (x *Erase) GetSeqs() []uint64 {
 	return nil
 }
 
-// Aside is an event that has no place in the order: for everybody unless it names somebody.
-type Aside struct {
+// Transient is an event that has no place in the order: for everybody unless it names somebody.
+type Transient struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Event         string                 `protobuf:"bytes,1,opt,name=event" json:"event,omitempty"`
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data" json:"data,omitempty"`
@@ -2295,20 +2295,20 @@ type Aside struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Aside) Reset() {
-	*x = Aside{}
+func (x *Transient) Reset() {
+	*x = Transient{}
 	mi := &file_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Aside) String() string {
+func (x *Transient) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Aside) ProtoMessage() {}
+func (*Transient) ProtoMessage() {}
 
-func (x *Aside) ProtoReflect() protoreflect.Message {
+func (x *Transient) ProtoReflect() protoreflect.Message {
 	mi := &file_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -2320,26 +2320,26 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Aside.ProtoReflect.Descriptor instead.
-func (*Aside) Descriptor() ([]byte, []int) {
+// Deprecated: Use Transient.ProtoReflect.Descriptor instead.
+func (*Transient) Descriptor() ([]byte, []int) {
 	return file_rpc_proto_rawDescGZIP(), []int{28}
 }
 
-func (x *Aside) GetEvent() string {
+func (x *Transient) GetEvent() string {
 	if x != nil {
 		return x.Event
 	}
 	return ""
 }
 
-func (x *Aside) GetData() []byte {
+func (x *Transient) GetData() []byte {
 	if x != nil {
 		return x.Data
 	}
 	return nil
 }
 
-func (x *Aside) GetTo() *Recipients {
+func (x *Transient) GetTo() *Recipients {
 	if x != nil {
 		return x.To
 	}
@@ -5058,12 +5058,12 @@ const file_rpc_proto_rawDesc = "" +
 	"\x06leaves\x18\x02 \x03(\x04R\x06leaves\x12\x10\n" +
 	"\x03all\x18\x03 \x01(\bR\x03all\x12\x14\n" +
 	"\x05watch\x18\x04 \x01(\bR\x05watch\x12\x12\n" +
-	"\x04list\x18\x05 \x01(\bR\x04list\"\x88\x03\n" +
+	"\x04list\x18\x05 \x01(\bR\x04list\"\x94\x03\n" +
 	"\tFromOwner\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x122\n" +
 	"\battached\x18\x02 \x01(\v2\x14.parlor.rpc.AttachedH\x00R\battached\x122\n" +
-	"\bmessages\x18\x03 \x01(\v2\x14.parlor.rpc.MessagesH\x00R\bmessages\x12)\n" +
-	"\x05aside\x18\x04 \x01(\v2\x11.parlor.rpc.AsideH\x00R\x05aside\x120\n" +
+	"\bmessages\x18\x03 \x01(\v2\x14.parlor.rpc.MessagesH\x00R\bmessages\x125\n" +
+	"\ttransient\x18\x04 \x01(\v2\x15.parlor.rpc.TransientH\x00R\ttransient\x120\n" +
 	"\x05close\x18\x05 \x01(\v2\x18.parlor.rpc.CloseStreamsH\x00R\x05close\x122\n" +
 	"\bpresence\x18\x06 \x01(\v2\x14.parlor.rpc.PresenceH\x00R\bpresence\x12&\n" +
 	"\x04lost\x18\a \x01(\v2\x10.parlor.rpc.LostH\x00R\x04lost\x12)\n" +
@@ -5079,8 +5079,8 @@ const file_rpc_proto_rawDesc = "" +
 	"\arecords\x18\x01 \x03(\v2\x12.parlor.rpc.RecordR\arecords\"5\n" +
 	"\x05Erase\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"Y\n" +
-	"\x05Aside\x12\x14\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"]\n" +
+	"\tTransient\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12&\n" +
 	"\x02to\x18\x03 \x01(\v2\x16.parlor.rpc.RecipientsR\x02to\"\x94\x01\n" +
@@ -5339,7 +5339,7 @@ var file_rpc_proto_goTypes = []any{
 	(*Attached)(nil),        // 27: parlor.rpc.Attached
 	(*Messages)(nil),        // 28: parlor.rpc.Messages
 	(*Erase)(nil),           // 29: parlor.rpc.Erase
-	(*Aside)(nil),           // 30: parlor.rpc.Aside
+	(*Transient)(nil),       // 30: parlor.rpc.Transient
 	(*CloseStreams)(nil),    // 31: parlor.rpc.CloseStreams
 	(*Recipients)(nil),      // 32: parlor.rpc.Recipients
 	(*Presence)(nil),        // 33: parlor.rpc.Presence
@@ -5414,7 +5414,7 @@ var file_rpc_proto_depIdxs = []int32{
 	55, // 33: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
 	27, // 34: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
 	28, // 35: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
-	30, // 36: parlor.rpc.FromOwner.aside:type_name -> parlor.rpc.Aside
+	30, // 36: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
 	31, // 37: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
 	33, // 38: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
 	34, // 39: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
@@ -5423,7 +5423,7 @@ var file_rpc_proto_depIdxs = []int32{
 	56, // 42: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
 	59, // 43: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
 	59, // 44: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
-	32, // 45: parlor.rpc.Aside.to:type_name -> parlor.rpc.Recipients
+	32, // 45: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
 	32, // 46: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
 	1,  // 47: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
 	58, // 48: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
@@ -5511,7 +5511,7 @@ func file_rpc_proto_init() {
 	file_rpc_proto_msgTypes[24].OneofWrappers = []any{
 		(*FromOwner_Attached)(nil),
 		(*FromOwner_Messages)(nil),
-		(*FromOwner_Aside)(nil),
+		(*FromOwner_Transient)(nil),
 		(*FromOwner_Close)(nil),
 		(*FromOwner_Presence)(nil),
 		(*FromOwner_Lost)(nil),

@@ -107,5 +107,5 @@ func (o *Observer) CheckCluster(ctx context.Context) (err error) {
 			}
 		}
 	}
-	return nodes.Settled(rings)
+	return nodes.CheckStable(rings)
 }

@@ -51,10 +51,10 @@ func KillAll(all ...*Node) {
 	_ = All(all, func(n *Node) error { n.Kill(); return nil })
 }
 
-// Settled returns nil if nodes form one cluster and have handed over all rooms. Otherwise the error
+// CheckStable returns nil if nodes form one cluster and have handed over all rooms. Otherwise the error
 // says what is missing. The rings are the answers of the nodes, by node name. The cluster must have
 // exactly these nodes as members.
-func Settled(rings map[string]actors.RingInfo) error {
+func CheckStable(rings map[string]actors.RingInfo) error {
 	var first string
 	for name, ring := range rings {
 		if first == "" {

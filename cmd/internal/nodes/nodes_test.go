@@ -76,7 +76,7 @@ func TestReader(t *testing.T) {
 	}
 }
 
-func TestSettled(t *testing.T) {
+func TestCheckStable(t *testing.T) {
 	rings := func(change func(*actors.RingInfo)) map[string]actors.RingInfo {
 		all := make(map[string]actors.RingInfo)
 		for _, name := range []string{"n1", "n2"} {
@@ -89,7 +89,7 @@ func TestSettled(t *testing.T) {
 		}
 		return all
 	}
-	if err := nodes.Settled(rings(func(*actors.RingInfo) {})); err != nil {
+	if err := nodes.CheckStable(rings(func(*actors.RingInfo) {})); err != nil {
 		t.Errorf("a settled cluster: %v", err)
 	}
 	for what, change := range map[string]func(*actors.RingInfo){
@@ -101,7 +101,7 @@ func TestSettled(t *testing.T) {
 		"no leader":         func(r *actors.RingInfo) { r.Leader = "" },
 		"to be handed over": func(r *actors.RingInfo) { r.Handover.Done = false },
 	} {
-		if nodes.Settled(rings(change)) == nil {
+		if nodes.CheckStable(rings(change)) == nil {
 			t.Errorf("%s: the cluster counts as settled", what)
 		}
 	}
@@ -132,7 +132,7 @@ func TestNode(t *testing.T) {
 	if err := n.End(ctx); err == nil || !strings.Contains(err.Error(), "exit code 3") {
 		t.Errorf("the node ended with exit code 3, and the error is %v", err)
 	}
-	if said := n.Process().Said(); n.URL != "http://127.0.0.1:1234" || !strings.HasPrefix(said, ": serve --listen 127.0.0.1:0") {
+	if said := n.Process().Printed(); n.URL != "http://127.0.0.1:1234" || !strings.HasPrefix(said, ": serve --listen 127.0.0.1:0") {
 		t.Errorf("the node is at %s and wrote %q", n.URL, said)
 	}
 	if err := script("echo no; exit 2").Start(ctx); !errors.Is(err, nodes.ErrEnded) || !strings.Contains(err.Error(), "no") {

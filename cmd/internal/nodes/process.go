@@ -96,12 +96,12 @@ func StartReady(ctx context.Context, cmd *exec.Cmd) (p *Process, line string, er
 		err = ErrEnded
 	}
 	p.Kill()
-	return p, "", fmt.Errorf("%s does not get ready: %w; it wrote: %s", cmd.Path, err, p.Said())
+	return p, "", fmt.Errorf("%s does not get ready: %w; it wrote: %s", cmd.Path, err, p.Printed())
 }
 
-// Said returns everything that the process has written so far: first its standard output, then its
+// Printed returns everything that the process has written so far: first its standard output, then its
 // standard error.
-func (p *Process) Said() string { return p.Stdout.String() + p.Stderr.String() }
+func (p *Process) Printed() string { return p.Stdout.String() + p.Stderr.String() }
 
 // Ended reports whether the process has ended.
 func (p *Process) Ended() bool {
@@ -130,7 +130,7 @@ func (p *Process) Eventually(ctx context.Context, step string, check func() erro
 		err = ErrEnded
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %s: %w; it wrote: %s", p.Cmd.Path, step, err, p.Said())
+		return fmt.Errorf("%s: %s: %w; it wrote: %s", p.Cmd.Path, step, err, p.Printed())
 	}
 	return nil
 }

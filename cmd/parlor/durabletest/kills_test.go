@@ -40,7 +40,7 @@ func TestOwnersAreKilled(t *testing.T) {
 		c.check(t, all.Nodes)
 	}
 	if code, err := conformance.Process.Wait(t.Context()); code != 0 || err != nil {
-		t.Errorf("the conformance suite failed: %v\n%s", err, conformance.Said())
+		t.Errorf("the conformance suite failed: %v\n%s", err, conformance.Printed())
 	}
 }
 
@@ -80,12 +80,12 @@ func (c *protocolClient) check(t *testing.T, all []*nodetest.Node) {
 	t.Helper()
 	_ = c.input.Close() // fails only if the client has ended, which is checked next
 	if !c.Wait().Success() {
-		t.Errorf("%s: the client failed: %s", c.path, c.Said())
+		t.Errorf("%s: the client failed: %s", c.path, c.Printed())
 		return
 	}
 	var lists [][]int
 	if err := json.Unmarshal([]byte(c.Stdout.String()), &lists); err != nil || len(lists) != 3 {
-		t.Fatalf("%s: the client wrote %s: %v, want three lists", c.path, c.Said(), err)
+		t.Fatalf("%s: the client wrote %s: %v, want three lists", c.path, c.Printed(), err)
 	}
 	for _, n := range all {
 		got, err := read[int](t.Context(), newClient(n), c.path, nodes.CatchUp)

@@ -104,7 +104,7 @@ func TestCanary(t *testing.T) {
 	places = append(places, place{"admin, later", "goroutine ", adminPages(t, s)})
 	s.End()
 	places = append(places, place{"disk", "marker", readAllFiles(t, s.Data)},
-		place{"log", "serving", killed.Said() + s.Said()})
+		place{"log", "serving", killed.Printed() + s.Printed()})
 	for _, p := range places {
 		if !strings.Contains(p.text, p.sign) {
 			t.Errorf("%s: got no %q, want it, so that the search means something", p.name, p.sign)

@@ -18,7 +18,7 @@ func TestBenchCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if said := p.Said(); code != 0 || !regexp.MustCompile(`cluster.accepted +rooms: 64 +1/s +[1-9]`).MatchString(said) {
+	if said := p.Printed(); code != 0 || !regexp.MustCompile(`cluster.accepted +rooms: 64 +1/s +[1-9]`).MatchString(said) {
 		t.Errorf("ended with %d, want 0 and how many messages to 64 rooms were accepted\n%s", code, said)
 	}
 }

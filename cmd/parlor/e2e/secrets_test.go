@@ -61,7 +61,7 @@ func TestSecretsStayOut(t *testing.T) {
 				checkAdminHidesCanary(t, s)
 				s.End()
 				for _, p := range []*proctest.Process{killed, s.Process} {
-					if said := p.Said(); strings.Contains(said, canary) || !strings.Contains(said, "serving") {
+					if said := p.Printed(); strings.Contains(said, canary) || !strings.Contains(said, "serving") {
 						t.Errorf("the process wrote as follows, want it without %s:\n%s", canary, said)
 					}
 				}

@@ -102,7 +102,7 @@ func (c *Cluster) WaitStable() (ring actors.RingInfo) {
 				return fmt.Errorf("%s still has the life %d, want a new one after its crash", n.Name, n.life)
 			}
 		}
-		return nodes.Settled(rings)
+		return nodes.CheckStable(rings)
 	})
 	for _, n := range serving {
 		n.life, n.crashed = Member(ring, n.Name).Life, false
