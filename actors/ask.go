@@ -62,7 +62,7 @@ func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
 	}, nil
 }
 
-// Call has Fetch of a room answer a request. When it returns without an error, everything that the
+// Call sends a request to the room's Fetch. When it returns without an error, everything that the
 // room did is committed, whatever the status of the answer. Errors are those of Publish, ErrNoKind,
 // ErrNoFetch, ErrNotStarted, ErrFailed, ErrAnswerSize, ErrBadCall, and a *Refusal.
 func (s *System) Call(ctx context.Context, c Call) (Reply, error) {

@@ -151,14 +151,6 @@ func (p *Process) Signal(s os.Signal) {
 	}
 }
 
-// Kill kills the process like kill -9, and returns when it has ended. The process must still be
-// running.
-func (p *Process) Kill() {
-	p.t.Helper()
-	p.Signal(os.Kill)
-	p.Wait()
-}
-
 // End sends a signal, waits for the end of the process, and checks that the exit code is 0.
 func (p *Process) End(s os.Signal) {
 	p.t.Helper()

@@ -11,7 +11,7 @@ type frequent interface {
 
 // Marshal encodes a message for another node.
 func Marshal(m proto.Message) ([]byte, error) {
-	// vtprotobuf would encode a rare part apart and then copy it. A snapshot is too large for that.
+	// MarshalVT would encode a snapshot into a second buffer first, which doubles the memory.
 	r, ok := m.(*ToReplica)
 	mayBeLarge := ok && r.GetReplicate().GetAppend() == nil && r.GetReplicate().GetAck() == nil
 	if f, ok := m.(frequent); ok && !mayBeLarge {
