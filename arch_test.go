@@ -87,7 +87,7 @@ var quarantine = map[string][]string{
 	"github.com/hashicorp/raft":         {"cluster"},
 	"github.com/golang-jwt/jwt":         {"httpfront/auth"},
 	"go.etcd.io/bbolt":                  {"cluster"},
-	"github.com/twmb/franz-go":          {"actors/kafka", "cmd/parlor/e2e", "cmd/faults/broker", "examples/kafka"},
+	"github.com/twmb/franz-go":          {"actors/kafka", "cmd/parlor/e2e", "cmd/faults/internal/broker", "examples/kafka"},
 }
 
 // maxLines bounds a source file: what a reader holds in the head.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/control"
-	"github.com/parlor-sse/parlor/cluster/form"
 	"github.com/parlor-sse/parlor/cluster/gossip"
+	"github.com/parlor-sse/parlor/cluster/internal/control"
+	"github.com/parlor-sse/parlor/cluster/internal/form"
 )
 
 // Cluster is this node's part of the cluster. Its methods may be called from any goroutine.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/control"
-	"github.com/parlor-sse/parlor/cluster/watch"
+	"github.com/parlor-sse/parlor/cluster/internal/control"
+	"github.com/parlor-sse/parlor/cluster/internal/watch"
 )
 
 // crashes records which processes are suspected to have crashed, and which have certainly ended. It

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/control"
-	"github.com/parlor-sse/parlor/cluster/form"
 	"github.com/parlor-sse/parlor/cluster/gossip"
+	"github.com/parlor-sse/parlor/cluster/internal/control"
+	"github.com/parlor-sse/parlor/cluster/internal/form"
 )
 
 // Intervals and times for joining a cluster.

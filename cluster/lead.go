@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/form"
+	"github.com/parlor-sse/parlor/cluster/internal/form"
 	"github.com/parlor-sse/parlor/persistence/tick"
 )
 

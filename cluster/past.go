@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/gossip"
-	"github.com/parlor-sse/parlor/cluster/statefile"
+	"github.com/parlor-sse/parlor/cluster/internal/statefile"
 )
 
 // Past describes the former cluster of a stopped node.

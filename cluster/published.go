@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/statefile"
+	"github.com/parlor-sse/parlor/cluster/internal/statefile"
 	"github.com/parlor-sse/parlor/persistence/tick"
 )
 

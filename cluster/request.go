@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parlor-sse/parlor/cluster/control"
+	"github.com/parlor-sse/parlor/cluster/internal/control"
 )
 
 // Requests between nodes, with the types of request and answer.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/faults/history"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
 )
 
 func TestReadReplicas(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/faults/history"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 

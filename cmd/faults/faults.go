@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/faults/network"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/network"
 )
 
 // fault is something that a run does to real processes, links or files, from outside.

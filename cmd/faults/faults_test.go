@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parlor-sse/parlor/cmd/faults/network"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/network"
 )
 
 func TestTable(t *testing.T) {

@@ -24,10 +24,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parlor-sse/parlor/cmd/faults/checker"
-	"github.com/parlor-sse/parlor/cmd/faults/history"
-	"github.com/parlor-sse/parlor/cmd/faults/network"
-	"github.com/parlor-sse/parlor/cmd/faults/report"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/checker"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/network"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/report"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 

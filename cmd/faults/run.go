@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
-	"github.com/parlor-sse/parlor/cmd/faults/broker"
-	"github.com/parlor-sse/parlor/cmd/faults/client"
-	"github.com/parlor-sse/parlor/cmd/faults/history"
-	"github.com/parlor-sse/parlor/cmd/faults/network"
-	"github.com/parlor-sse/parlor/cmd/faults/report"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/broker"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/client"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/network"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/report"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/parlor-sse/parlor/cmd/faults/history"
-	"github.com/parlor-sse/parlor/cmd/faults/report"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
+	"github.com/parlor-sse/parlor/cmd/faults/internal/report"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
