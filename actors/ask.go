@@ -235,15 +235,13 @@ func (s *System) askOnce(
 	}
 	tries.open.Add(1)
 	tries.forget = append(tries.forget, forget)
-	var late <-chan time.Time
-	if s.cluster != nil {
-		timeout := answerTimeout
-		if m.GetCall() != nil {
-			timeout = callTimeout
-		}
-		timer := time.NewTimer(timeout)
-		defer timer.Stop()
-		late = timer.C
+	var late <-chan struct{}
+	switch {
+	case s.cluster == nil:
+	case m.GetCall() != nil:
+		late = s.cluster.callTimeouts.Context().Done()
+	default:
+		late = s.cluster.answerTimeouts.Context().Done()
 	}
 	for {
 		select {

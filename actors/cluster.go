@@ -33,6 +33,8 @@ type clustered struct {
 	replicas *replica.Set
 	handover *rebalance.Rebalancer
 
+	answerTimeouts, callTimeouts *tick.Timeouts // for one attempt of a request
+
 	stop    chan struct{}
 	work    sync.WaitGroup
 	applied atomic.Uint64 // version of the newest ring that all parts of the node use
@@ -48,6 +50,8 @@ func (s *System) openCluster(rooms *room.Config) error {
 	cfg := &s.cfg
 	c := &clustered{system: s, members: cfg.Cluster, stop: make(chan struct{}), changed: make(chan struct{}, 1)}
 	c.current, c.end = context.WithCancel(context.Background())
+	c.answerTimeouts = tick.NewTimeouts(context.Background(), answerTimeout)
+	c.callTimeouts = tick.NewTimeouts(context.Background(), callTimeout)
 	s.cluster = c
 	var err error
 	c.peers, err = peers.Open(peers.Config{

@@ -1,10 +1,10 @@
 package httpfront
 
 import (
+	"context"
 	"errors"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
@@ -29,13 +29,13 @@ func (a *roomAPI) broadcast(rq *request) error {
 	if p.Body, p.Stamped, err = parseBody(rq.ctx.Request.Body()); err != nil {
 		return err
 	}
-	var codeTime time.Duration
+	ctx := a.rooms.shared.Context()
 	if p.Room.Kind != actors.DefaultKind { // it has code that looks at the message
-		codeTime = a.rooms.callLimit(p.Room.Kind)
+		var cancel context.CancelFunc
+		ctx, cancel = a.rooms.withTimeout(a.rooms.callLimit(p.Room.Kind))
+		defer cancel()
 		p.Publisher, p.Address = rq.user(), rq.address()
 	}
-	ctx, cancel := a.rooms.withTimeout(codeTime)
-	defer cancel()
 	if p.Room, err = a.rooms.resolve(ctx, p.Room); err != nil {
 		return attemptError{err: err}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/persistence"
+	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // Rooms has all that the HTTP server needs from the rooms. All methods may be called from any
@@ -92,6 +93,7 @@ type roomClient struct {
 	Rooms
 	ctx     context.Context // for all requests; ends when Shutdown's time is over
 	timeout time.Duration
+	shared  *tick.Timeouts // cheaper than withTimeout(0), but its contexts outlive their requests
 }
 
 // withTimeout returns the context for a request to a room whose code may run for codeTime.

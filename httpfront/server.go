@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // ErrServerClosed is the cause of the end of requests that are still in progress when Shutdown's
@@ -70,6 +72,7 @@ func New(cfg Config, rooms Rooms) (*Server, error) {
 		rooms:   &roomClient{Rooms: rooms, timeout: cfg.roomTimeout()},
 	}
 	s.rooms.ctx, s.cancel = context.WithCancelCause(context.Background())
+	s.rooms.shared = tick.NewTimeouts(s.rooms.ctx, s.rooms.timeout)
 	s.http = s.fasthttpServer()
 	s.auth = &authorizer{verifier: cfg.Auth, anonymous: cfg.Anonymous, tickets: cfg.Tickets, rooms: s.rooms}
 	s.limits = newLimits(cfg, s.metrics)

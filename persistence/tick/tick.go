@@ -8,6 +8,10 @@ import "time"
 // should therefore be multiples of each other. Nodes whose clocks agree tick together too, so that
 // their heartbeats reach each other while all of them are awake.
 func Next(interval time.Duration) <-chan time.Time {
-	now := time.Now()
-	return time.After(now.Truncate(interval).Add(interval).Sub(now))
+	return time.After(untilNext(time.Now(), interval))
+}
+
+// untilNext returns the time from t to the next multiple of the interval.
+func untilNext(t time.Time, interval time.Duration) time.Duration {
+	return t.Truncate(interval).Add(interval).Sub(t)
 }

@@ -1,6 +1,7 @@
 package tick_test
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -32,4 +33,39 @@ func TestLoopsWakeTogether(t *testing.T) {
 			t.Errorf("the loops woke the process at %d moments, want 6", moments)
 		}
 	})
+}
+
+func TestTimeoutsAreSharedAndNeverEarly(t *testing.T) {
+	for timeout, tolerance := range map[time.Duration]time.Duration{
+		50 * time.Millisecond: 10 * time.Millisecond, 10 * time.Second: 100 * time.Millisecond,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			timeouts := tick.NewTimeouts(t.Context(), timeout)
+			contexts := map[context.Context]bool{}
+			var requests sync.WaitGroup
+			for range 100 {
+				ctx, began := timeouts.Context(), time.Now()
+				contexts[ctx] = true
+				requests.Go(func() {
+					<-ctx.Done()
+					if took := time.Since(began); took < timeout || took > timeout+tolerance {
+						t.Errorf("a timeout of %v ended after %v", timeout, took)
+					}
+				})
+				time.Sleep(tolerance / 20)
+			}
+			if requests.Wait(); len(contexts) != 5 {
+				t.Errorf("100 requests got %d contexts, want 5", len(contexts))
+			}
+		})
+	}
+}
+
+func TestTimeoutsEndWithTheirParent(t *testing.T) {
+	parent, cancel := context.WithCancel(t.Context())
+	timeouts := tick.NewTimeouts(parent, time.Hour)
+	before := timeouts.Context()
+	if cancel(); before.Err() == nil || timeouts.Context().Err() == nil {
+		t.Error("a context outlives its parent")
+	}
 }
