@@ -42,9 +42,9 @@ type CommitterConfig struct {
 	// BatchBytes limits the size of a batch. A write that is larger gets a batch of its own. Zero:
 	// DefaultBatchBytes.
 	BatchBytes int
-	// Gather is how long the committer waits for more writes after it has committed several at
-	// once. Larger batches take less time per write. This helps nodes that wait for each other,
-	// but not a single node. Zero: it does not wait.
+	// Gather is the longest time that the committer waits for more writes after it has committed
+	// several at once. It waits twice as long as that commit took. Larger batches take less time per
+	// write. This helps nodes that wait for each other, but not a single node. Zero: it does not wait.
 	Gather time.Duration
 	// Failed is called once, from the commit goroutine, after the store has failed and the owners
 	// were notified. The process should end, because nothing is committed any more. Nil: nothing
@@ -230,10 +230,10 @@ func (c *Committer) run() {
 		q, closed := c.take()
 		switch {
 		case len(q.writes) > 0:
-			several := len(q.writes) >= gatherFrom
+			several, began := len(q.writes) >= gatherFrom, time.Now()
 			c.commitAll(q)
 			if several && !closed {
-				time.Sleep(c.cfg.Gather)
+				time.Sleep(min(c.cfg.Gather, 2*time.Since(began)))
 			}
 		case closed:
 			return

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // Service is a purpose for which nodes open streams.
@@ -34,11 +34,6 @@ type Receiver interface {
 
 const (
 	bufferBytes = 32 << 10 // for each direction of a stream
-
-	// After a batch of at least busyBatch messages, a stream waits for more messages during
-	// batchPause, because one large batch takes much less CPU time than many small ones.
-	busyBatch  = 3
-	batchPause = 500 * time.Microsecond
 
 	// writeBatch is the number of messages after which a stream releases their space in the queue.
 	writeBatch = 256
@@ -134,9 +129,11 @@ func (s *Stream) write(conn net.Conn) error {
 			return nil
 		case <-s.queue.wake:
 		}
+		// Goroutines that are ready to run may add messages first. On a busy node, this saves many
+		// system calls. On an idle node, it takes no time.
+		runtime.Gosched()
 		var failed error
-		taken := s.queue.take()
-		for batch := range slices.Chunk(taken, writeBatch) {
+		for batch := range slices.Chunk(s.queue.take(), writeBatch) {
 			if failed == nil {
 				failed = s.writeAll(w, batch)
 			}
@@ -147,9 +144,6 @@ func (s *Stream) write(conn net.Conn) error {
 		}
 		if failed != nil {
 			return failed
-		}
-		if len(taken) >= busyBatch {
-			time.Sleep(batchPause)
 		}
 	}
 }
@@ -264,7 +258,7 @@ func readBytes(r *bufio.Reader, size int) ([]byte, error) {
 			err = io.ErrUnexpectedEOF
 		}
 		_, _ = r.Discard(len(buffered))
-		return buffered, err
+		return slices.Clip(buffered), err
 	}
 	if size <= preallocated {
 		payload := make([]byte, size)

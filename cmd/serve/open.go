@@ -76,7 +76,7 @@ func (n *Node) openStore(context.Context) error {
 	})
 	cfg := persistence.CommitterConfig{QueueBytes: n.memory.commits, Failed: n.die, Registerer: n.registry}
 	if n.cfg.cluster != "" {
-		cfg.Gather = time.Millisecond
+		cfg.Gather = 3 * time.Millisecond
 	}
 	committer, err := persistence.OpenCommitter(store, cfg)
 	if err != nil {

@@ -266,3 +266,22 @@ func TestUsedEpochIsNotUsedAgain(t *testing.T) {
 		t.Fatalf("asks for %+v", again)
 	}
 }
+
+func TestTurnsOfABusyRoomAreSentTogether(t *testing.T) {
+	s := newCluster(t, 3, 3)
+	s.acquire(0)
+	var sizes []int
+	s.lost = func(m simMessage) bool {
+		if a, ok := m.message.(replication.Append); ok && m.to == 1 {
+			sizes = append(sizes, len(a.Turns))
+		}
+		return false
+	}
+	s.proposeTurns(0, 50)
+	if want := append(slices.Repeat([]int{1}, 16), 34); !slices.Equal(sizes, want) {
+		t.Errorf("a member got messages with %v turns, want %v", sizes, want)
+	}
+	if !s.nodes[0].cores[0].CaughtUp() {
+		t.Error("the members do not have all turns")
+	}
+}

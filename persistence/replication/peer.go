@@ -8,7 +8,7 @@ import (
 
 const (
 	maxAppendBytes  = 256 << 10 // of turns in one message; a single turn may be larger
-	maxUnackedTurns = 1024      // turns sent to a member and not acknowledged
+	maxUnackedTurns = 16        // turns that a member gets one by one, without acknowledging them
 	maxUnackedBytes = 1 << 20   // size of these turns
 	maxTimeouts     = 2         // after more timeouts, a member is only asked what it has
 )
@@ -166,7 +166,8 @@ func (c *Core) needsOnlyTurns(p *nodePromise) bool {
 }
 
 // mayTakeMore reports whether the member may be sent another turn before it has acknowledged the
-// earlier ones. After a large turn, nothing is sent until the member has acknowledged that turn.
+// earlier ones. Turns that wait are sent together after the next acknowledgement, which is cheaper.
+// After a large turn, nothing is sent until the member has acknowledged that turn.
 func (c *Core) mayTakeMore(p *peer) bool {
 	return p.sent-p.acked < maxUnackedTurns && c.ownerLog().turnBytes(p.acked, p.sent) < maxUnackedBytes &&
 		(p.large <= p.acked || p.large > p.sent)

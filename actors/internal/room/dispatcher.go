@@ -20,7 +20,8 @@ type dispatcher struct {
 	queue   []func()  // mailboxes that wait for a worker; at most one for each room
 	queued  sync.Cond // wakes idle workers
 	workers int
-	idle    int // workers that wait, and have not been woken
+	idle    int  // workers that wait, and have not been woken
+	waking  bool // a worker was woken or started, and does not run yet
 	closed  bool
 }
 
@@ -35,12 +36,22 @@ func (d *dispatcher) Schedule(run func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.queue = append(d.queue, run)
+	d.wakeLocked()
+}
+
+// wakeLocked wakes or starts a worker if mailboxes wait. Only one worker wakes at a time, and then
+// wakes the next. So on a busy machine a few workers run many mailboxes, but no mailbox has to wait
+// for another one that blocks.
+func (d *dispatcher) wakeLocked() {
 	switch {
+	case d.waking || len(d.queue) == 0:
 	case d.idle > 0:
 		d.idle--
+		d.waking = true
 		d.queued.Signal()
 	case d.workers < maxWorkers:
 		d.workers++
+		d.waking = true
 		go d.work()
 	}
 }
@@ -48,27 +59,27 @@ func (d *dispatcher) Schedule(run func()) {
 // Throughput implements actor.Dispatcher.
 func (d *dispatcher) Throughput() int { return turnsInARow }
 
+// work runs mailboxes until the worker is not needed any more.
 func (d *dispatcher) work() {
-	for run := d.next(); run != nil; run = d.next() {
-		run()
-	}
-}
-
-// next waits for a mailbox. It returns nil if the worker is not needed any more.
-func (d *dispatcher) next() func() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	for len(d.queue) == 0 {
+	for {
+		d.waking = false
+		for len(d.queue) > 0 {
+			run := d.queue[0]
+			d.queue[0], d.queue = nil, d.queue[1:]
+			d.wakeLocked()
+			d.mu.Unlock()
+			run()
+			d.mu.Lock()
+		}
 		if d.closed || d.idle == keptWorkers {
-			d.workers--
-			return nil
+			break
 		}
 		d.idle++
 		d.queued.Wait()
 	}
-	run := d.queue[0]
-	d.queue[0], d.queue = nil, d.queue[1:]
-	return run
+	d.workers--
+	d.mu.Unlock()
 }
 
 // close ends the idle workers. Mailboxes are still run after that.

@@ -33,7 +33,7 @@ type contents struct {
 	epoch                    uint64              // of the room's next messages
 	lineage                  persistence.Lineage // with this epoch; used to check ids
 	past                     []uint64            // epochs in which a client may have seen the room empty
-	start                    uint64              // replicaSetSize the position before the first message
+	start                    uint64              // epoch of the position before the first message
 	replicas, replicaSetSize int                 // how many disks hold it at least, and how many should
 	damaged                  bool                // some of the committed messages are lost
 }
