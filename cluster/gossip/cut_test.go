@@ -124,3 +124,19 @@ func TestWithoutUDP(t *testing.T) {
 	})
 	a.sees("a", "b", "c")
 }
+
+// TestStrayPackets sends packets of other programs to a node. It must go on reading after them.
+func TestStrayPackets(t *testing.T) {
+	a := open(t, config("a"))
+	conn, err := net.Dial("udp", a.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	for _, size := range []int{0, 1, 8000} {
+		if _, err := conn.Write(make([]byte, size)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.counts("refused_total", "label", 2)
+}

@@ -7,6 +7,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
+
+	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // Gossip is this node's part of the gossip. It is safe for concurrent use. Only Leave and Close
@@ -242,12 +246,15 @@ func (g *Gossip) create(ctx context.Context, ip netip.Addr) error {
 	g.address = net.JoinHostPort(host, strconv.Itoa(port))
 
 	mc := g.memberlistConfig()
-	mc.BindAddr, mc.BindPort = ip.String(), g.transport.GetAutoBindPort()
+	mc.BindAddr, mc.BindPort = ip.String(), g.transport.port()
 	mc.AdvertiseAddr, mc.AdvertisePort = host, port
 	mc.Transport = g.transport
 	if g.cfg.wrap != nil {
 		mc.Transport = g.cfg.wrap(g.transport)
 	}
+	// Memberlist counts its intervals from now. This makes it probe and gossip while the process is
+	// awake anyway.
+	<-tick.Next(mc.ProbeInterval)
 	if g.list, err = memberlist.Create(mc); err != nil {
 		return fmt.Errorf("start memberlist: %w", err)
 	}
@@ -263,19 +270,20 @@ func (g *Gossip) advertise(ctx context.Context, ip netip.Addr) (host string, por
 			return "", 0, err
 		}
 		if host, port = ips[0].String(), want; port == 0 {
-			port = g.transport.GetAutoBindPort()
+			port = g.transport.port()
 		}
 		return host, port, nil
 	}
 	if ip == netip.IPv6Unspecified() {
 		return "", 0, errNoAdvertise
 	}
-	// If ip is 0.0.0.0, this returns a private address of the machine.
-	final, port, err := g.transport.FinalAdvertiseAddr("", 0)
-	if err != nil {
-		return "", 0, fmt.Errorf("find an address to advertise: %w", err)
+	if !ip.IsUnspecified() {
+		return ip.String(), g.transport.port(), nil
 	}
-	return final.String(), port, nil
+	if host, err = sockaddr.GetPrivateIP(); host == "" {
+		return "", 0, fmt.Errorf("find an address to advertise: %w", cmp.Or(err, errors.New("this machine has no private IP address")))
+	}
+	return host, g.transport.port(), nil
 }
 
 func (g *Gossip) memberlistConfig() *memberlist.Config {
@@ -298,7 +306,7 @@ func (g *Gossip) memberlistConfig() *memberlist.Config {
 	mc.GossipInterval = 100 * time.Millisecond
 	mc.PushPullInterval = g.cfg.PushPullInterval
 	mc.TCPTimeout = 1500 * time.Millisecond
-	mc.DeadNodeReclaimTime = 500 * time.Millisecond // so long a name stays reserved for the address of a dead node
+	mc.DeadNodeReclaimTime = 500 * time.Millisecond // after this, a dead node's name may get a new address
 	// Messages are small, so they need no compression. Memberlist still accepts compressed ones.
 	mc.EnableCompression = false
 
