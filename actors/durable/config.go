@@ -46,6 +46,8 @@ const (
 	maxID          = 255    // bytes of the id of a subscription or worker
 )
 
+var errOwnWakeStream = &Problem{http.StatusBadRequest, "INVALID_REQUEST", "A subscription can't follow its own wake_stream."}
+
 // ParseConfig reads what a client wants. Local is true if the client runs on the server's machine, so
 // that localhost means the same to both. Errors are a *Problem.
 func ParseConfig(body []byte, local bool) (c Config, err error) {
@@ -80,7 +82,7 @@ func ParseConfig(body []byte, local bool) (c Config, err error) {
 		case err != nil:
 			return c, invalid("A subscription of type pull-wake needs wake_stream, the path of a stream.")
 		case slices.Contains(c.Streams, wake[0]):
-			return c, invalid("A subscription can't follow its own wake_stream.")
+			return c, errOwnWakeStream
 		}
 		c.WakeStream = wake[0]
 		return c, nil

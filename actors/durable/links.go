@@ -3,6 +3,7 @@ package durable
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -163,6 +164,9 @@ func (b subscription) answerNotification(ctx *actors.Context, s *record, w http.
 
 // link records streams that a client has named. Manager then asks each of them where it ends.
 func (s *record) link(ctx *actors.Context, w http.ResponseWriter, paths []string) error {
+	if slices.Contains(paths, s.Config.WakeStream) {
+		return errOwnWakeStream.answer(w)
+	}
 	if err := s.linkAll(ctx, paths); err != nil {
 		return err
 	}

@@ -220,6 +220,36 @@ func TestWakeStreamComesLater(t *testing.T) {
 	}, durable.Kind(), durable.Subscriptions())
 }
 
+// TestDeletedBeforeAnnounced deletes the only stream with pending data before its wake is announced.
+// Workers must still be woken for later data.
+func TestDeletedBeforeAnnounced(t *testing.T) {
+	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
+		s := subscribing(t, n)
+		s.subscribe("s", `{"type":"pull-wake","streams":["a","b"],"wake_stream":"wakes"}`)
+		s.append("a")
+		time.Sleep(time.Second) // the announcement fails, because there is no wake stream
+		s.want(http.StatusNoContent, http.MethodDelete, "a", nil)
+		s.want(http.StatusCreated, http.MethodPut, "wakes", nil, "Content-Type", "application/json")
+		time.Sleep(time.Minute) // the next attempt finds nothing pending
+		s.append("b")
+		time.Sleep(time.Minute)
+		s.checkWakes("wakes", s.claim(http.StatusOK, "s", "w"))
+	}, durable.Kind(), durable.Subscriptions())
+}
+
+// TestAddOwnWakeStream checks that the wake stream can't be added to its subscription. Each wake would be
+// new data for the workers.
+func TestAddOwnWakeStream(t *testing.T) {
+	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
+		s := subscribing(t, n)
+		s.subscribe("s", `{"type":"pull-wake","streams":["a"],"wake_stream":"wakes"}`)
+		s.answer(http.StatusBadRequest)(s.AddStreams(context.Background(), "s", "", []string{"b", "wakes"}))
+		if got := s.answer(http.StatusOK)(s.Describe(context.Background(), "s", "")).paths(); got != "a" {
+			t.Errorf("after the refusal the subscription has the streams %q, want only a", got)
+		}
+	}, durable.Kind(), durable.Subscriptions())
+}
+
 // TestNoStreamIsMissed creates streams while subscriptions with a pattern are created. Each subscription
 // gets all streams, whichever came first, and what is appended from then on is due in all of them.
 func TestNoStreamIsMissed(t *testing.T) {

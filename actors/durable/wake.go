@@ -198,7 +198,11 @@ const announceAgain = 10 * time.Second
 // several times, and the stream has the event once.
 func (b subscription) announce(ctx *actors.Context, s *record) error {
 	pending, err := pendingLinks(ctx)
-	if err != nil || len(pending) == 0 || s.Wake == "" || s.Holder != "" {
+	if err != nil || s.Wake == "" || s.Holder != "" {
+		return err
+	}
+	if len(pending) == 0 { // the streams were deleted or removed; later data needs a new wake
+		_, err := b.end(ctx, s)
 		return err
 	}
 	event, err := json.Marshal(map[string]any{
