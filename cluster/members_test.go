@@ -57,6 +57,29 @@ func TestMembersAndMetrics(t *testing.T) {
 	}
 }
 
+// TestMetricsDuringStart reads each metric as soon as it is registered. After a restart the node knows
+// its ring from the disk, so the metric quorate asks Raft, which must be open by then.
+func TestMetricsDuringStart(t *testing.T) {
+	n := clustertest.New(t, func(c *cluster.Config) { c.Registerer = scrapingRegistry{prometheus.NewRegistry()} }, "n1")
+	n.Node("n1").Config.Join = nil // so that it does not wait for other nodes
+	for range 2 {
+		n.Start("n1")
+		n.Ring("n1")
+		n.Kill("n1")
+	}
+}
+
+// scrapingRegistry gathers all metrics after each registration.
+type scrapingRegistry struct{ *prometheus.Registry }
+
+func (r scrapingRegistry) Register(c prometheus.Collector) error {
+	if err := r.Registry.Register(c); err != nil {
+		return err
+	}
+	_, err := r.Gather()
+	return err
+}
+
 // gauge returns the value of a gauge.
 func gauge(t *testing.T, registry *prometheus.Registry, name string) float64 {
 	t.Helper()
