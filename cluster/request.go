@@ -35,6 +35,9 @@ func (c *Cluster) handlers() map[string]control.Handler {
 	}
 }
 
+// noBody is the type of a request without a body.
+type noBody struct{}
+
 // handler returns a handler that waits until opened is closed, and decodes the request for answer.
 func handler[T any](opened <-chan struct{}, answer func(from string, request T) (any, error)) control.Handler {
 	return func(ctx context.Context, from string, body json.RawMessage) (any, error) {
@@ -42,7 +45,8 @@ func handler[T any](opened <-chan struct{}, answer func(from string, request T) 
 			return nil, ctx.Err()
 		}
 		var request T
-		if err := json.Unmarshal(body, &request); err != nil && len(body) > 0 {
+		_, empty := any(request).(noBody)
+		if err := json.Unmarshal(body, &request); err != nil && !empty {
 			return nil, err
 		}
 		return answer(from, request)
@@ -95,7 +99,7 @@ type status struct {
 	Document uint64 `json:"document"` // number of its newest document
 }
 
-func (c *Cluster) answerStatus(string, struct{}) (any, error) {
+func (c *Cluster) answerStatus(string, noBody) (any, error) {
 	s := status{Raft: c.node.Store(), Applied: c.node.Applied()}
 	s.Leading = c.node.Leading() && c.node.Verify() == nil
 	doc, _ := c.node.Document()
