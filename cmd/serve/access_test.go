@@ -50,3 +50,13 @@ func TestKeysAreReadAgain(t *testing.T) {
 		}
 	}
 }
+
+// TestInvalidKeyFileIsTheOnlyMistake checks that the error does not ask for a key file that is set.
+func TestInvalidKeyFileIsTheOnlyMistake(t *testing.T) {
+	for _, key := range []string{"jwt-key-file", "jwks-file"} {
+		_, err := load(t, []string{"--listen", "0.0.0.0:8080", "--" + key, "old.key,${NEW_KEY}"}, nil)
+		if err == nil || !strings.HasPrefix(err.Error(), key+": ") || strings.Contains(err.Error(), "\n") {
+			t.Errorf("got %v, want one line about %s", err, key)
+		}
+	}
+}

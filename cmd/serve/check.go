@@ -79,6 +79,11 @@ func (c *checker) check() error {
 // exposed reports whether other machines can reach an address, although --insecure is not set.
 func (c *checker) exposed(addr string) bool { return addr != "" && !c.insecure && beyondLoopback(addr) }
 
+// wantsTokens reports whether a key file for tokens is set, even if its name is invalid.
+func (c *checker) wantsTokens() bool {
+	return c.access.keyed() || c.invalid["jwt-key-file"] || c.invalid["jwks-file"]
+}
+
 func (c *checker) checkTokens() {
 	a := &c.access
 	switch {
@@ -91,7 +96,7 @@ func (c *checker) checkTokens() {
 		a.skippedKeys, a.anonymous = skipped, cmp.Or(a.anonymous, anonymousNone)
 		a.tokens, err = auth.New(auth.Config{Keys: keys, Issuer: a.jwtIssuer, Audience: a.jwtAudience})
 		c.refuseErr("jwt-key-file", err)
-	case !c.invalid["jwt-key-file"] && !c.invalid["jwks-file"]:
+	case !c.wantsTokens():
 		a.anonymous = cmp.Or(a.anonymous, anonymousAll)
 		// Whoever sets these expects that clients need tokens.
 		c.refuseIf("has an effect only with tokens, so set --jwt-key-file too", map[string]bool{
@@ -159,7 +164,7 @@ func (c *checker) checkWebhook() {
 }
 
 func (c *checker) checkHTTP() {
-	if c.exposed(c.listen) && !c.access.keyed() {
+	if c.exposed(c.listen) && !c.wantsTokens() {
 		c.refuse("listen", "other machines can reach %s, and every client there could publish and subscribe; set --jwt-key-file, or --insecure if you want this", c.listen)
 	}
 	if c.exposed(c.admin) && !c.adminOpen {
