@@ -171,7 +171,7 @@ func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, of
 	})
 }
 
-// read answers GET: with the data that there is, or also with what comes.
+// read answers GET: with the stored data and, for a live read, with new data.
 func (d *durableAPI) read(rq *request) error {
 	h := &rq.ctx.Response.Header
 	d.setCommonHeaders(h)

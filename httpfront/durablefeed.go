@@ -40,7 +40,7 @@ type feed struct {
 	cursor int64  // guarded by mu; greater than those that the clients came with
 }
 
-// feedOf returns the feed of a stream, and holds it.
+// feedOf returns the feed of a stream, and adds a reference to it.
 func (d *durableAPI) feedOf(room persistence.RoomKey) (*feed, error) {
 	rooms, err := d.live()
 	if err != nil {
@@ -61,7 +61,7 @@ func (d *durableAPI) feedOf(room persistence.RoomKey) (*feed, error) {
 	return f, nil
 }
 
-// release ends a hold.
+// release removes a reference. The feed ends with the last one.
 func (f *feed) release() {
 	f.api.feeds.mu.Lock()
 	defer f.api.feeds.mu.Unlock()
@@ -99,7 +99,7 @@ func (f *feed) join(offset, cursor string) (p durable.Piece, place uint64, joine
 		if p.Until(begin) {
 			return p, place, true, nil
 		}
-		// The client knows more than the feed.
+		// The client is ahead of the feed, which has to catch up first.
 		f.out.Release(place)
 		if err = f.advance(); err != nil {
 			return p, 0, false, err
@@ -126,8 +126,8 @@ func (f *feed) reserve(cursor string) (place uint64, offset string, err error) {
 	return place, f.at, err
 }
 
-// maxCursor is the length of the longest cursor that all clients of a feed get to share. So no client
-// can use up the numbers.
+// maxCursor is the length of the longest cursor that a feed accepts from a client. All its clients
+// share one cursor, so none of them may raise it to the largest number.
 const maxCursor = 12
 
 // start begins the feed at the end of a piece, unless it has begun already, and returns where it
@@ -182,7 +182,7 @@ func (f *feed) wait(last string) error {
 	}
 }
 
-// advance passes on what follows.
+// advance reads the next piece and sends it to all clients.
 func (f *feed) advance() error {
 	f.reading.Lock()
 	defer f.reading.Unlock()

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	pollTime       = 4 * time.Second  // after which a long poll ends without data; clients may wait only five
+	pollTime       = 4 * time.Second  // after which a long poll ends without data; some clients give up after 5 s
 	followTime     = time.Minute      // after which an event stream ends at the latest, so that clients come back through caches
 	heartbeatAfter = 15 * time.Second // after which a silent event stream gets a comment
 )
@@ -73,7 +73,7 @@ type follower struct {
 	chunked bool
 
 	piece  durable.Piece // to be sent next
-	joined bool          // then, the client joins the feed
+	joined bool          // the client joins the feed after this piece
 	place  uint64        // in the feed
 }
 
@@ -180,7 +180,7 @@ func appendDurable(dst []byte, name, id string, data []byte) []byte {
 	return append(dst, '\n')
 }
 
-// isText reports whether data of this type can stand in an event as it is.
+// isText reports whether data of this type can be sent in an event without base64.
 func isText(contentType string) bool {
 	t := strings.ToLower(contentType)
 	return strings.HasPrefix(t, "text/") || strings.HasPrefix(t, typeJSON)

@@ -18,7 +18,7 @@ import (
 const maxSubscriptionBody = 256 << 10
 
 // subscriptionRoutes returns the routes for subscriptions to durable streams. Workers report with the
-// token of their wake, which is no token of this server.
+// token of their wake, which the subscription verifies itself.
 func (d *durableAPI) subscriptionRoutes() []route {
 	get, put, post, remove := fasthttp.MethodGet, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete
 	one := durablePath + durable.SubscriptionsURL + "{id}"
@@ -209,7 +209,7 @@ func (d *durableAPI) mayUse(rq *request, scope durable.Scope, change bool) bool 
 	if prefix == string(scope.Pattern) {
 		return may(accessSubscribe, prefix)
 	}
-	// Only a grant for all paths with this prefix matches, or with a shorter one.
+	// The token has to grant all paths that begin with the prefix.
 	bare := strings.TrimSuffix(prefix, "/") // which a/** matches, too
 	return may(accessSubscribe, prefix+anyPath) && (bare == "" || !scope.Pattern.Match(bare) || may(accessSubscribe, bare))
 }

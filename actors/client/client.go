@@ -1,7 +1,7 @@
 // Package client publishes to the rooms of a Parlor server and follows them. It needs nothing but
 // the standard library.
 //
-// A listener is a loop:
+// To follow a room:
 //
 //	c := &client.Client{URL: "http://127.0.0.1:8080"}
 //	for m, err := range c.Follow(ctx, "lobby") {
@@ -12,10 +12,10 @@
 //		fmt.Println(m.ID, string(m.Data))
 //	}
 //
-// It ends with ctx. When the stream breaks, the client connects again and gets what it missed. If
+// The loop ends with ctx. When the stream breaks, the client connects again and gets what it missed. If
 // the room no longer has all of that, the error is a *GapError, and the loop goes on.
 //
-// A publisher is a line:
+// To publish:
 //
 //	_, err := c.Publish(ctx, "lobby", map[string]string{"message": "Hello World"})
 //
@@ -125,7 +125,7 @@ func (c *Client) Do(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// wait waits before the next attempt. It returns an error if there shall be none.
+// wait waits before the next attempt. It returns an error if the client has to give up.
 func (c *Client) wait(ctx context.Context, reason error, pause time.Duration) error {
 	if c.Retry == nil {
 		slog.WarnContext(ctx, "parlor client: trying again", "server", c.URL, "reason", reason, "in", pause)

@@ -31,7 +31,7 @@ func Example() {
 	// Output: broadcast Hello World
 }
 
-// A program that must not miss a message saves the last event id, and goes on behind it when it
+// A program that must not miss a message saves the last event id, and continues after it when it
 // runs again. It learns how many messages the room no longer had.
 func ExampleClient_Subscribe() {
 	ctx := context.Background()

@@ -234,7 +234,7 @@ func (f *follower) read(body io.Reader) error {
 		switch {
 		case f.ended:
 			return nil
-		case err != nil && f.refusal != nil: // publishers may name their events so, but do not end the stream
+		case err != nil && f.refusal != nil: // only the last event counts: a publisher's event may have this name, too
 			return f.refusal
 		case errors.Is(err, io.EOF) && f.notice != "":
 			return fmt.Errorf("the server ended the stream: %s", f.notice)
@@ -309,7 +309,7 @@ func (f *follower) untag(m *Message) {
 		return
 	}
 	m.Room = tag.Room
-	// The server has made a name of a text: "Team 7" is Team~207.
+	// The server escapes texts that are not valid names: "Team 7" is Team~207.
 	if text, err := url.PathUnescape(strings.ReplaceAll(tag.Room, "~", "%")); err == nil && slices.Contains(f.Rooms, text) {
 		m.Room = text
 	}
@@ -332,7 +332,7 @@ func (f *follower) gap(m Message) {
 		delete(f.newest, gap.Room) // the ids may begin again
 	} else if to, ok := parsePosition(gap.To); ok && f.tagged() {
 		if !to.after(f.newest[gap.Room]) {
-			return // the program knows
+			return // this gap was reported before
 		}
 		f.newest[gap.Room] = to
 	}

@@ -36,7 +36,7 @@ func wantLines(t *testing.T, got []string, want ...string) {
 	}
 }
 
-// TestFollowResumes breaks a stream in every way. Each connection begins behind the last event, and
+// TestFollowResumes breaks a stream in every way. Each connection begins after the last event, and
 // not before the time that the server has named.
 func TestFollowResumes(t *testing.T) {
 	steps := []struct {
@@ -90,7 +90,7 @@ func TestFollowResumes(t *testing.T) {
 	}, answers...)
 }
 
-// TestFollowSlowProgram takes two minutes for a message, which is no silence of the server.
+// TestFollowSlowProgram takes two minutes for a message, which must not count as silence of the server.
 func TestFollowSlowProgram(t *testing.T) {
 	inBubble(t, func(t *testing.T, s *scripted) {
 		n := 0
@@ -155,7 +155,7 @@ func TestFollowNotices(t *testing.T) {
 	}, holding(stream))
 }
 
-// TestFollowEnds gives answers after which another attempt has no sense.
+// TestFollowEnds gives answers after which another attempt would not help.
 func TestFollowEnds(t *testing.T) {
 	for _, tc := range []struct {
 		name   string

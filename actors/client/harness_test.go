@@ -15,7 +15,7 @@ import (
 )
 
 // scripted is an HTTP server that answers one request after the other with the next of its steps,
-// and those after the last as the last. It runs in a bubble of synctest, whose time passes at once,
+// and then repeats the last step. It runs in a bubble of synctest, whose time passes at once,
 // over connections in memory.
 type scripted struct {
 	*client.Client

@@ -26,10 +26,10 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	}
 	var data []byte
 	if len(body) > 0 {
-		switch given := r.Header.Get("Content-Type"); {
-		case given == "":
+		switch contentType := r.Header.Get("Content-Type"); {
+		case contentType == "":
 			return errNoType
-		case mediaType(given) != mediaType(s.Type):
+		case mediaType(contentType) != mediaType(s.Type):
 			s.describe(w.Header())
 			return conflict(w, "other_content_type", "The stream has the content type "+s.Type+".")
 		}
@@ -43,7 +43,7 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	}
 	status := http.StatusNoContent
 	if from != nil {
-		accepted, err := b.next(ctx, s, from, w)
+		accepted, err := b.checkProducer(ctx, s, from, w)
 		if !accepted || err != nil {
 			return err
 		}
@@ -59,7 +59,7 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 			return errDiskFull
 		case s.Tail-s.Begin > maxBehind*b.PartBytes:
 			w.Header().Set("Retry-After", "1")
-			return refuse(w, errTooFast) // and then offload
+			return refuse(w, errTooFast) // no error is returned, so that Fetch goes on to move data away
 		}
 	}
 	if seq := r.Header.Get(headerSeq); seq != "" {
@@ -80,15 +80,15 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	if err := s.add(ctx, data); err != nil {
 		return err
 	}
-	if err := s.used(ctx); err != nil {
+	if err := s.saveAsUsed(ctx); err != nil {
 		return err
 	}
 	s.answer(w, status)
 	return nil
 }
 
-// used is touch for changes, which have to be saved in any case.
-func (s *state) used(ctx *actors.Context) error {
+// saveAsUsed saves the state, and restarts the TTL if the stream has one.
+func (s *state) saveAsUsed(ctx *actors.Context) error {
 	if s.TTL != nil {
 		s.Used = time.Now().UnixMilli()
 	}

@@ -125,8 +125,8 @@ func (c Config) hash() string {
 	return hex.EncodeToString(sum[:])
 }
 
-// checkURL refuses a webhook that the server must not call. What a name stands for is checked when
-// the server connects.
+// checkURL refuses a webhook that the server must not call. The addresses of a host name are
+// checked when the server connects.
 func checkURL(text string, local bool) error {
 	problem := func(why string) error {
 		return &Problem{Status: http.StatusBadRequest, Code: "WEBHOOK_URL_REJECTED", Message: why}
@@ -163,7 +163,7 @@ var notPublic = func() (all []netip.Prefix) {
 }()
 
 // public reports whether an address is one of the internet, and not of this machine, its networks or
-// its provider. Addresses that contain an IPv4 address are none.
+// its provider. IPv6 addresses that contain an IPv4 address do not count as public.
 func public(a netip.Addr) bool {
 	return a.IsGlobalUnicast() && !a.IsPrivate() && a.Zone() == "" &&
 		!slices.ContainsFunc(notPublic, func(p netip.Prefix) bool { return p.Contains(a) })

@@ -10,7 +10,7 @@ import (
 	"github.com/parlor-sse/parlor/actors"
 )
 
-// create answers PUT, which creates a stream unless there is one like it.
+// create answers PUT, which creates a stream unless the path has one already.
 func (b *stream) create(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
 	wanted, err := wantedState(r.Header)
 	if err != nil {

@@ -186,7 +186,7 @@ func unwatchAll(ctx *actors.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := ctx.Room(KindName, fmt.Sprint(directoryPrefix, i)).Fetch(r, nil); err != nil {
+		if err := ctx.Room(KindName, directoryRoom(i)).Fetch(r, nil); err != nil {
 			return err
 		}
 	}

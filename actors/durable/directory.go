@@ -11,9 +11,13 @@ import (
 )
 
 // Some rooms are not streams but the directory of all streams. Each has a part of the paths, and the
-// patterns of all subscriptions. A stream is listed when it was created, and a pattern before its
-// subscription looks at the streams that match. The room does one after the other, so that either the
-// stream learns of the subscription, or the subscription of the stream.
+// patterns of all subscriptions. A new stream adds its path and gets the matching subscriptions. A new
+// subscription adds its pattern and gets the matching paths. A room handles one request at a time, so
+// the second of the two always finds the first.
+//
+// A stream answers its creator without waiting for the directory, so that creating it takes one commit
+// and needs no other room. So a pattern may arrive before the path of a slightly older stream. The
+// subscription then gets that stream from its beginning: it may get old data, but misses nothing.
 const (
 	directoryRooms  = 16 // must never change
 	directoryPrefix = "~~directory."
@@ -33,11 +37,14 @@ const MaxPath = 1024
 // maxPatterns is how many subscriptions may have a pattern.
 const maxPatterns = 1000
 
-// directoryRoom returns the room that lists a path. Each room has about as many as any other.
-func directoryRoom(path string) string {
+// directoryRoom returns the name of room i of the directory.
+func directoryRoom(i int) string { return fmt.Sprint(directoryPrefix, i) }
+
+// directoryRoomOf returns the room that lists a path. The paths are spread evenly.
+func directoryRoomOf(path string) string {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(path)) // never fails
-	return fmt.Sprint(directoryPrefix, h.Sum32()%directoryRooms)
+	return directoryRoom(int(h.Sum32() % directoryRooms))
 }
 
 // directory answers other rooms, and those who create subscriptions.
@@ -100,11 +107,11 @@ type watcher struct {
 	Subscription string `json:"subscription"`
 	Instance     string `json:"made"` // identifies it among all subscriptions that have had this id
 	Pattern      string `json:"pattern,omitempty"`
-	After        string `json:"after,omitempty"` // the last path of the answer before
+	After        string `json:"after,omitempty"` // the last path of the previous page
 }
 
 // pathsPage is how many paths an answer has. The last one has fewer. Even if each byte of the longest
-// paths has to be escaped, the answer is not larger than one may be.
+// paths has to be escaped, the answer fits into actors.MaxAnswer.
 const pathsPage = 150
 
 // watch records a pattern, and answers with the next paths that match.

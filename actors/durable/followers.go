@@ -90,8 +90,8 @@ func follow(ctx *actors.Context, s *state, w http.ResponseWriter, q followReques
 	return answerJSON(w, http.StatusOK, n)
 }
 
-// addFollowers records followers of a new stream, which want all of its data. Other followers
-// may be older than the stream.
+// addFollowers records followers of a new stream, which want all of its data. The room may also
+// have followers from before the stream was created.
 func (s *state) addFollowers(ctx *actors.Context, followers []string) error {
 	for _, id := range followers {
 		if _, known := ctx.Storage().Get(followerPrefix + id); known {
@@ -119,7 +119,7 @@ func (s *state) register(ctx *actors.Context) error {
 		return err
 	}
 	l := listing{s.Path, s.ID}
-	err := actors.Ask(ctx.Room(KindName, directoryRoom(l.Path)), listPath, l, func(ctx *actors.Context, followers []string, err error) {
+	err := actors.Ask(ctx.Room(KindName, directoryRoomOf(l.Path)), listPath, l, func(ctx *actors.Context, followers []string, err error) {
 		if err == nil {
 			err = registered(ctx, l, followers)
 		}
@@ -184,7 +184,7 @@ func notify(ctx *actors.Context, s *state) error {
 			continue
 		}
 		err := actors.Ask(ctx.Room(SubscriptionKind, actors.RoomFor(id)), notifyPath, n, func(ctx *actors.Context, _ struct{}, err error) {
-			if err := notified(ctx, id, n, err); err != nil && !errors.As(err, new(*actors.Refusal)) { // else it has too many links at the moment
+			if err := notified(ctx, id, n, err); err != nil && !errors.As(err, new(*actors.Refusal)) { // a refusal only means that it has too many links at the moment
 				ctx.Logger().Warn("a subscription was not notified of new data, and is notified again", "subscription", id, "err", err)
 			}
 		})

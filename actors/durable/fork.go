@@ -29,7 +29,7 @@ func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) err
 	if err := ctx.Hold(w); err != nil {
 		return err
 	}
-	if err := noteAsked(ctx, from.Room, s.ID); err != nil {
+	if err := recordAsked(ctx, from.Room, s.ID); err != nil {
 		return err
 	}
 	request := forkRequest{Fork: s.ID, Offset: from.Offset, Sub: from.Sub, Type: s.Type}
@@ -71,14 +71,14 @@ func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w htt
 // A room that asks another one to be its source records that first. If it ends before the answer comes,
 // an alarm releases the other room, which would otherwise keep its data for this stream for ever.
 
-// askedTime is how long a room may wait for the answer.
-const askedTime = time.Minute
+// forkTimeout is how long a room may wait for the answer.
+const forkTimeout = time.Minute
 
-func noteAsked(ctx *actors.Context, room, id string) error {
+func recordAsked(ctx *actors.Context, room, id string) error {
 	if err := ctx.Storage().Put(askedPrefix+room+"/"+id, nil); err != nil {
 		return err
 	}
-	return ctx.Storage().Schedule(alarmAsked, time.Now().Add(askedTime), 0) // later than for all earlier ones
+	return ctx.Storage().Schedule(alarmAsked, time.Now().Add(forkTimeout), 0) // later than for all earlier ones
 }
 
 // forgetAsked is called when the answer has come. It returns an error if the other room was released
@@ -180,7 +180,7 @@ func (s *state) askSource(ctx *actors.Context, at int64, b forkRequest, w http.R
 	})
 }
 
-// accept answers where a fork begins. Without a fork, another stream only wants to know that.
+// accept answers where a fork begins. It records the fork, unless the request has no id of one: see askSource.
 func (s *state) accept(ctx *actors.Context, at int64, b forkRequest, w http.ResponseWriter) error {
 	if b.Fork != "" {
 		if err := ctx.Storage().Put(forkPrefix+b.Fork, nil); err != nil {

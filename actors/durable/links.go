@@ -50,7 +50,7 @@ func (l *link) info(path string) streamInfo {
 // for all of them. With short paths these are more than 4,000 streams.
 const maxLinks = 900 << 10
 
-// linkSize returns the size of a link in that sense. It is at least that of the JSON.
+// linkSize returns the size of a link as it counts towards maxLinks: at least the size of its JSON.
 func linkSize(path string) int {
 	text, _ := json.Marshal(path) // text can always be converted
 	return len(text) + 180
@@ -114,7 +114,7 @@ func (s *record) reserve(ctx *actors.Context, path string) error {
 	return nil
 }
 
-// Refusals. After errNotFollowed a stream has nothing more to tell, and after errLinks it tries again.
+// Refusals. After errNotFollowed a stream sends no more notifications, and after errLinks it tries again.
 var (
 	errNotFollowed = actors.Refuse(http.StatusNotFound, "not_followed", "The subscription does not follow this stream.")
 	errLinks       = actors.Refuse(http.StatusInsufficientStorage, "too_many_links", "The subscription has as many streams as it can remember. Create another one for the others.")

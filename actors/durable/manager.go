@@ -102,7 +102,7 @@ func (m Manager) List(ctx context.Context, prefix, after string, limit int) (pat
 	target := pathsPath + "?" + url.Values{"prefix": {prefix}, "after": {after}}.Encode()
 	group, asking := errgroup.WithContext(ctx)
 	for i := range pages {
-		room := persistence.RoomKey{Kind: KindName, Name: fmt.Sprint(directoryPrefix, i)}
+		room := persistence.RoomKey{Kind: KindName, Name: directoryRoom(i)}
 		group.Go(func() error { return m.ask(asking, room, http.MethodGet, target, nil, &pages[i]) })
 	}
 	if err := group.Wait(); err != nil {
@@ -170,7 +170,7 @@ func (m Manager) watch(ctx context.Context, q watcher) (all []string, err error)
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range directoryRooms {
-		room := persistence.RoomKey{Kind: KindName, Name: fmt.Sprint(directoryPrefix, i)}
+		room := persistence.RoomKey{Kind: KindName, Name: directoryRoom(i)}
 		group.Go(func() error {
 			for q := q; ; {
 				var paths []string

@@ -23,8 +23,8 @@ import (
 // These parts are small, because replicas of a room are loaded and copied as a whole. The numbers
 // are multiples of Limits.PartBytes.
 const (
-	offloadAbove = 2 // what a room has before it moves some away
-	maxBehind    = 8 // what a room has before it refuses appends, because moving is slower than they are
+	offloadAbove = 2 // with more data than this, a room moves some away
+	maxBehind    = 8 // with more data than this, a room refuses appends until it has moved some
 )
 
 // part says which room has the data from a position on. The position is in the part's key.

@@ -86,7 +86,7 @@ func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset str
 	}
 }
 
-// add adds data that does not change. What an answer has alone is not copied.
+// add appends data, which must not change afterwards. The first data of a piece is not copied.
 func (p *Piece) add(data []byte) {
 	if len(p.Data) == 0 {
 		p.Data = slices.Clip(data)

@@ -32,15 +32,15 @@ func (s *state) remember(ctx *actors.Context, p *producerMark) error {
 	return ctx.Storage().PutJSON(key, producer{*p, time.Now().UnixMilli()})
 }
 
-// producerTime is how long a producer is remembered after its last request, at least.
-const producerTime = 7 * 24 * time.Hour
+// producerRetention is how long a producer is remembered after its last request, at least.
+const producerRetention = 7 * 24 * time.Hour
 
 // admit reports whether there is space for a new producer. Once a day, it forgets those that were not
-// used for long.
+// used for producerRetention.
 func (s *state) admit(ctx *actors.Context, limit int) (bool, error) {
 	now := time.Now()
 	if now.Sub(time.UnixMilli(s.Swept)) >= 24*time.Hour {
-		if err := s.sweep(ctx, now.Add(-producerTime).UnixMilli()); err != nil {
+		if err := s.sweep(ctx, now.Add(-producerRetention).UnixMilli()); err != nil {
 			return false, err
 		}
 		s.Swept = now.UnixMilli()
@@ -73,8 +73,8 @@ const maxNumber = 1<<53 - 1
 
 // producerOf reads the headers of an idempotent producer, or returns nil if there are none.
 func producerOf(h http.Header) (*producerMark, error) {
-	given := len(h.Values(headerProducer)) + len(h.Values(headerProducerEpoch)) + len(h.Values(headerProducerSeq))
-	if given == 0 {
+	headers := len(h.Values(headerProducer)) + len(h.Values(headerProducerEpoch)) + len(h.Values(headerProducerSeq))
+	if headers == 0 {
 		return nil, nil
 	}
 	p := &producerMark{ID: h.Get(headerProducer)}
@@ -99,8 +99,9 @@ func (p *producerMark) describe(h http.Header, seq int64) {
 	h.Set(headerProducerSeq, strconv.FormatInt(seq, 10))
 }
 
-// next reports whether the request is the producer's next one. If it is not, next has answered.
-func (b *stream) next(ctx *actors.Context, s *state, p *producerMark, w http.ResponseWriter) (accepted bool, err error) {
+// checkProducer reports whether the request is the producer's next one. If it is not, checkProducer has
+// written the answer, or returns an error.
+func (b *stream) checkProducer(ctx *actors.Context, s *state, p *producerMark, w http.ResponseWriter) (accepted bool, err error) {
 	var last producer
 	known, err := ctx.Storage().GetJSON(producerPrefix+p.ID, &last)
 	if err != nil {

@@ -53,7 +53,7 @@ func badHeader(name, want string) error {
 	return actors.Refuse(http.StatusBadRequest, "invalid_header", "The header "+name+" "+want+".")
 }
 
-// closes reports whether a request closes the stream. Other values than true count as none.
+// closes reports whether a request closes the stream. Values other than true are ignored.
 func closes(h http.Header) bool { return strings.EqualFold(h.Get(HeaderClosed), "true") }
 
 // wholeNumber reads digits without a sign and without leading zeros.
@@ -134,7 +134,7 @@ func answerJSON(w http.ResponseWriter, status int, v any) error {
 	return e.Encode(v)
 }
 
-// isGone reports whether another room has answered that there is nothing of that sort.
+// isGone reports whether another room has answered 404.
 func isGone(err error) bool {
 	no, ok := errors.AsType[*actors.Refusal](err)
 	return ok && no.Status == http.StatusNotFound

@@ -45,7 +45,7 @@ func (s *state) unlist(ctx *actors.Context) error {
 	if s.Path == "" {
 		return nil
 	}
-	return releaseLater(ctx, directoryRoom(s.Path), listing{s.Path, s.ID}.entry())
+	return releaseLater(ctx, directoryRoomOf(s.Path), listing{s.Path, s.ID}.entry())
 }
 
 // erase removes everything that the room has stored about the stream, and releases the rooms with other

@@ -16,8 +16,8 @@ const (
 	producerPrefix = "producer/" // and the id
 	partPrefix     = "part/"     // and the position, 16 digits, of data that another room has
 	forkPrefix     = "fork/"     // and the id of a stream that has a part of its data here
-	askedPrefix    = "asked/"    // and as below: a room that was asked to be the source of this stream, which is not created yet
-	releasePrefix  = "release/"  // and the name of a room with such a part or of the directory, a slash, and what it has
+	askedPrefix    = "asked/"    // and ROOM/ID: ROOM was asked to be the source of the fork ID, and has not answered
+	releasePrefix  = "release/"  // and ROOM/ID: ROOM still has to forget the fork, or the directory entry, ID
 )
 
 // state is what a stream is, without its data.
@@ -104,8 +104,8 @@ func (s *state) save(ctx *actors.Context) error {
 	return ctx.Storage().PutJSON(stateKey, s)
 }
 
-// touch records that the stream is used, which prolongs its life if it has a TTL. It stores that only
-// if a good part of the time has passed, because reading is frequent.
+// touch records that the stream is used, which restarts its TTL if it has one. It stores that only
+// if a sixteenth of the TTL has passed, because reading is frequent.
 func (s *state) touch(ctx *actors.Context) error {
 	if s.TTL == nil {
 		return nil

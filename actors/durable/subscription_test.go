@@ -133,13 +133,13 @@ func TestPullWake(t *testing.T) {
 			t.Errorf("the subscription begins with the streams %q", got.paths())
 		}
 		if got := s.claim(http.StatusConflict, "s", "ann"); got.Error.Code != "NO_PENDING_WORK" {
-			t.Errorf("a claim is answered with %q although nothing is due", got.Error.Code)
+			t.Errorf("a claim is answered with %q although nothing is pending", got.Error.Code)
 		}
 		s.append("jobs/new")
 		time.Sleep(time.Second) // a wake that is claimed at once need not be announced
 		first := s.claim(http.StatusOK, "s", "ann")
 		if first.paths() != "jobs/new" {
-			t.Errorf("due is %q", first.paths())
+			t.Errorf("pending: %q", first.paths())
 		}
 		if got := s.claim(http.StatusConflict, "s", "bob"); got.Error.Code != "ALREADY_CLAIMED" || got.Error.Holder != "ann" {
 			t.Errorf("a second claim is answered with %+v", got.Error)
@@ -154,7 +154,7 @@ func TestPullWake(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		second := s.claim(http.StatusOK, "s", "bob")
 		if second.paths() != "later" || second.Generation <= first.Generation || second.Wake == first.Wake {
-			t.Errorf("after the lease due is %q in generation %d, after generation %d", second.paths(), second.Generation, first.Generation)
+			t.Errorf("after the lease, %q is pending in generation %d, after generation %d", second.paths(), second.Generation, first.Generation)
 		}
 		wrong := second
 		wrong.Streams = slices.Clone(second.Streams)
@@ -181,7 +181,7 @@ func TestPullWake(t *testing.T) {
 		time.Sleep(time.Second)
 		third := s.claim(http.StatusOK, "s", "cid")
 		if third.paths() != "later" {
-			t.Errorf("after the release due is %q", third.paths())
+			t.Errorf("after the release, %q is pending", third.paths())
 		}
 		if s.report(http.StatusOK, "s", durable.AckPath, third, true).Next {
 			t.Error("all is done, and there is another wake")
@@ -251,7 +251,7 @@ func TestAddOwnWakeStream(t *testing.T) {
 }
 
 // TestNoStreamIsMissed creates streams while subscriptions with a pattern are created. Each subscription
-// gets all streams, whichever came first, and what is appended from then on is due in all of them.
+// gets all streams, whichever came first, and what is appended from then on is pending in all of them.
 func TestNoStreamIsMissed(t *testing.T) {
 	s := subscribing(t, actorstest.Open(t, durable.Kind(), durable.Subscriptions()))
 	const streams, subscriptions = 120, 6
@@ -270,7 +270,7 @@ func TestNoStreamIsMissed(t *testing.T) {
 	}
 	work.Wait()
 	for i := range subscriptions {
-		wait.Until(t, fmt.Sprint("all streams are due in subscription ", i), func() bool {
+		wait.Until(t, fmt.Sprint("all streams are pending in subscription ", i), func() bool {
 			wake := s.claim(http.StatusOK, fmt.Sprint(i), "w")
 			s.report(http.StatusNoContent, fmt.Sprint(i), durable.ReleasePath, wake, false)
 			return len(wake.Streams) == streams
@@ -278,7 +278,7 @@ func TestNoStreamIsMissed(t *testing.T) {
 	}
 }
 
-// TestMoreStreamsThanFit follows more streams than a subscription can remember at once. Those without room
+// TestMoreStreamsThanFit follows more streams than a subscription can remember at once. Those that do not fit
 // wait, and in the end a worker has got the data of all, twice.
 func TestMoreStreamsThanFit(t *testing.T) {
 	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
@@ -298,7 +298,7 @@ func TestMoreStreamsThanFit(t *testing.T) {
 				wake := s.answer(http.StatusOK)(reply, err)
 				for _, stream := range wake.Streams {
 					if data, _ := s.read(stream.Path, stream.Acked); string(data) != `{"a":1},` {
-						t.Fatalf("due is %q", data)
+						t.Fatalf("pending: %q", data)
 					}
 					got[stream.Path]++
 				}
@@ -331,7 +331,7 @@ func TestDeletedStreams(t *testing.T) {
 		time.Sleep(time.Second)
 		wake := s.claim(http.StatusOK, "s", "w")
 		if data, _ := s.read("b", wake.Streams[0].Acked); string(data) != `{"a":1},` {
-			t.Errorf("due is %q", data)
+			t.Errorf("pending: %q", data)
 		}
 		s.answer(http.StatusNoContent)(s.Delete(context.Background(), "s", ""))
 		s.report(http.StatusNotFound, "s", durable.AckPath, wake, true)
@@ -421,7 +421,7 @@ func TestWebhookRetries(t *testing.T) {
 		t.Errorf("the next wake is %+v", next)
 	}
 	h.answers <- `{"done":true}`
-	wait.Until(t, "the answer acknowledges what was due", func() bool {
+	wait.Until(t, "the answer acknowledges what was pending", func() bool {
 		all := s.answer(http.StatusOK)(s.Describe(context.Background(), "s", "")).Streams
 		return all[1].Path == "b" && all[1].Acked == next.Streams[0].Tail
 	})

@@ -174,7 +174,7 @@ const (
 )
 
 // failed sets the time for the next try: after a second, and then after twice the time before, up to a
-// minute. A fifth more or less keeps subscriptions that failed together from coming back together.
+// minute. A jitter of 20 % keeps subscriptions that failed together from trying again together.
 func (b subscription) failed(ctx *actors.Context, s *record, why string) error {
 	pause := float64(min(firstRetry<<min(s.Failures, 10), lastRetry)) * (0.8 + 0.4*mathrand.Float64())
 	next := time.Now().Add(time.Duration(pause))
@@ -191,8 +191,8 @@ func (b subscription) failed(ctx *actors.Context, s *record, why string) error {
 	return s.save(ctx)
 }
 
-// announceAgain is how long a wake waits if the wake stream does not accept it.
-const announceAgain = 10 * time.Second
+// announceRetry is how long a wake waits if the wake stream does not accept it.
+const announceRetry = 10 * time.Second
 
 // announce appends the wake to the wake stream. As a producer whose epoch is the generation, it may do so
 // several times, and the stream has the event once.
@@ -219,7 +219,7 @@ func (b subscription) announce(ctx *actors.Context, s *record) error {
 	r.Header.Set(headerProducer, "subscription "+s.Instance)
 	r.Header.Set(headerProducerEpoch, strconv.FormatInt(s.Generation, 10))
 	r.Header.Set(headerProducerSeq, "0")
-	if err := ctx.Storage().Schedule(alarmAnnounce, time.Now().Add(announceAgain), 0); err != nil {
+	if err := ctx.Storage().Schedule(alarmAnnounce, time.Now().Add(announceRetry), 0); err != nil {
 		return err
 	}
 	wake := s.Wake
@@ -267,11 +267,11 @@ func (s *record) token() string {
 	return generation + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// generationOf returns the generation of a token that this subscription has given.
+// generationOf returns the generation of a token that this subscription has issued.
 func (s *record) generationOf(authorization string) (int64, bool) {
 	token, _ := strings.CutPrefix(authorization, "Bearer ")
 	text, _, _ := strings.Cut(token, ".")
 	generation, err := strconv.ParseInt(text, 10, 64)
-	given := record{Generation: generation, Secret: s.Secret}
-	return generation, err == nil && hmac.Equal([]byte(token), []byte(given.token()))
+	expected := record{Generation: generation, Secret: s.Secret}
+	return generation, err == nil && hmac.Equal([]byte(token), []byte(expected.token()))
 }

@@ -182,9 +182,9 @@ func TestSkip(t *testing.T) {
 	}
 }
 
-// TestSkipAside checks frames that are not messages. Like messages, they are reported when a stream
+// TestSkipTransient checks frames that are not messages. Like messages, they are reported when a stream
 // skips them. But they do not count among the newest messages that the stream still gets.
-func TestSkipAside(t *testing.T) {
+func TestSkipTransient(t *testing.T) {
 	var notified []any
 	l := NewLog(Limits{Messages: 8, Bytes: 1 << 20}, skipped(func(notes []any) { notified = notes }))
 	first := l.Next()

@@ -41,7 +41,7 @@ func (s *shard) join(c *command) {
 	}
 }
 
-// enter gives a stream its slot. Each slot belongs to one shard: slot modulo the number of shards
+// assignSlot gives a stream its slot. Each slot belongs to one shard: slot modulo the number of shards
 // is the index of the shard.
 func (s *shard) assignSlot(st *Stream) {
 	if n := len(s.free); n > 0 {

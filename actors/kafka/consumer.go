@@ -339,7 +339,7 @@ const (
 )
 
 // consume publishes one record of a source, with as many attempts as it needs. It skips the record if
-// it can never be published. If ctx ends before, take returns the error of ctx.
+// it can never be published. If ctx ends before, consume returns the error of ctx.
 func (c *Consumer) consume(ctx context.Context, source string, r *kgo.Record) error {
 	p, err := publicationOf(source, r)
 	failures := 0

@@ -117,9 +117,9 @@ func history(t testing.TB, system *actors.System, name string) []string {
 	return list
 }
 
-// sorts returns all types of records: nine that can be published, among them the last one, and nine
+// mixedRecords returns all types of records: nine that can be published, among them the last one, and nine
 // that can't.
-func sorts() []*kgo.Record {
+func mixedRecords() []*kgo.Record {
 	named := func(room, event string) []kgo.RecordHeader {
 		return []kgo.RecordHeader{{Key: "room", Value: []byte(room)}, {Key: "event", Value: []byte(event)}}
 	}
@@ -154,7 +154,7 @@ func TestConsume(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	var log journal
 	cfg.Registerer, cfg.Logger = reg, logTo(&log)
-	write(t, cfg, sorts()...)
+	write(t, cfg, mixedRecords()...)
 	system := rooms(t)
 	c := consume(t, cfg, system.Publish)
 	defer closed(t, c)

@@ -253,7 +253,7 @@ func newDelivery(p *Producer, room persistence.RoomKey, messages []persistence.R
 // expire reports the timeout to the room and cancels the records. The delivery counts towards the
 // limits until each record has a result.
 func (d *delivery) expire() {
-	d.report(ErrTimeout) // first, or the records' own error could be reported: that they were cancelled
+	d.report(ErrTimeout) // before cancel, so that the room gets the timeout and not context.Canceled
 	d.cancel()
 }
 

@@ -22,7 +22,7 @@ func TestPublicationKey(t *testing.T) {
 		r.Value = []byte(`{}`)
 		p, err := publicationOf("source", r)
 		if err != nil || p.Key != want || len(p.Key) > actors.MaxKeyLen || p.Source != "source" || p.Offset != uint64(r.Offset) {
-			t.Errorf("the key is %q, the place %d, %v, want %q", p.Key, p.Offset, err, want)
+			t.Errorf("the key is %q, the offset %d, %v, want %q", p.Key, p.Offset, err, want)
 		}
 	}
 }

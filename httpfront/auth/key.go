@@ -118,7 +118,7 @@ func (k Key) Format(s fmt.State, _ rune) { fmt.Fprintf(s, "%s key %q", k.family,
 
 // method returns the algorithm with that name, or nil if the key cannot be used with it.
 func (k Key) method(alg string) jwt.SigningMethod {
-	if alg == "Ed25519" { // RFC 9864 calls EdDSA with this curve so
+	if alg == "Ed25519" { // the name in RFC 9864 for EdDSA with this curve
 		alg = jwt.SigningMethodEdDSA.Alg()
 	}
 	i := slices.IndexFunc(k.methods, func(m jwt.SigningMethod) bool { return m.Alg() == alg })

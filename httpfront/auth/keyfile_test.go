@@ -57,7 +57,7 @@ func TestKeyFiles(t *testing.T) {
 		if fmt.Sprint(k) != tc.key || fmt.Sprint(k.Algorithms()) != tc.algorithms || k.CanSign() != tc.signs {
 			t.Errorf("%v with %v, signs %v; want %+v", k, k.Algorithms(), k.CanSign(), tc)
 		}
-		// What a file that can sign has signed is good for itself.
+		// A file that can sign must verify its own tokens.
 		if signing, err := auth.ReadSigningKey(path); tc.signs != (err == nil) {
 			t.Errorf("%s: to sign with: %v", tc.key, err)
 		} else if tc.signs {

@@ -306,7 +306,7 @@ func TestConcurrency(t *testing.T) {
 func TestLongTokensCostNothing(t *testing.T) {
 	v := verifier(t, auth.Config{Keys: []auth.Key{secretKey(t, "")}})
 	for _, token := range []string{strings.Repeat("a", 1<<20), strings.Repeat(".", auth.MaxToken)} {
-		// The error itself is all there is.
+		// Only the error is allocated.
 		if n := testing.AllocsPerRun(100, func() { _, _ = v.Verify(token, at) }); n > 1 {
 			t.Errorf("%d bytes made %v allocations", len(token), n)
 		}

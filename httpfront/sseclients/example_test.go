@@ -69,7 +69,7 @@ func ExampleManager_AddClient() {
 	}
 	defer manager.Close()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		user := "user-7" // as found by what the server has for that
+		user := "user-7" // from the server's own authentication
 		w.Header().Set("X-Accel-Buffering", "no")
 		if err := manager.AddClient(user, w, r, time.Hour); err != nil {
 			manager.Refuse(w, err)

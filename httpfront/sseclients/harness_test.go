@@ -21,7 +21,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// fasthttp's cleaner of idle workers sees only after its nap that the server
+	// fasthttp's cleaner of idle workers sees only after its sleep that the server
 	// has stopped.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }

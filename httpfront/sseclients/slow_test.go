@@ -54,7 +54,7 @@ func TestSenderTooFast(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fronts(t, func(c *Config) { c.QueueEvents = 16 }, func(t *testing.T, f *front) {
-				detachedOnly(t) // of the others, the engine does not tell what is not sent yet
+				detachedOnly(t) // for portable streams, the engine does not report the backlog
 				p := f.connect("clientId=a")
 				accepted := 0
 				for err := error(nil); err == nil; {

@@ -23,7 +23,7 @@ func TestTLS(t *testing.T) {
 	t.Cleanup(server.Close)
 	t.Run("HTTP/1.1", func(t *testing.T) {
 		tcp := (&front{t: t, addr: server.Listener.Addr().String()}).dial()
-		// The server's certificate is nobody's business here.
+		// This test does not verify the server's certificate.
 		conn := tls.Client(tcp.conn, &tls.Config{InsecureSkipVerify: true})
 		tcp.r.Reset(conn)
 		if _, err := conn.Write([]byte("GET /sse?clientId=a HTTP/1.1\r\nHost: x\r\n\r\n")); err != nil {

@@ -52,22 +52,22 @@ func (r *room) Start(ctx *actors.Context) error { return r.tickets.load(ctx.Stor
 
 // Fetch implements actors.Fetcher.
 func (r *room) Fetch(ctx *actors.Context, w http.ResponseWriter, q *http.Request) error {
-	var ask request
-	if err := json.NewDecoder(q.Body).Decode(&ask); err != nil || ask.Digest == "" {
+	var req request
+	if err := json.NewDecoder(q.Body).Decode(&req); err != nil || req.Digest == "" {
 		return actors.Refuse(http.StatusBadRequest, "bad_request", "This is not a request about a ticket.")
 	}
 	storage, now := ctx.Storage(), time.Now()
 	return r.tickets.atomically(func() error {
-		if q.URL.Path == targetIssue && ask.Claims != nil {
-			return r.issue(storage, now, w, ask)
+		if q.URL.Path == targetIssue && req.Claims != nil {
+			return r.issue(storage, now, w, req)
 		}
-		return r.redeem(storage, now, w, ask.Digest)
+		return r.redeem(storage, now, w, req.Digest)
 	})
 }
 
 // issue stores a new ticket. If the room is full, it answers with a status and returns no error: an
 // error would undo the removal of expired tickets.
-func (r *room) issue(storage *actors.Storage, now time.Time, w http.ResponseWriter, ask request) error {
+func (r *room) issue(storage *actors.Storage, now time.Time, w http.ResponseWriter, req request) error {
 	if err := r.tickets.removeExpired(storage, now, expiredPerIssue); err != nil {
 		return err
 	}
@@ -76,12 +76,12 @@ func (r *room) issue(storage *actors.Storage, now time.Time, w http.ResponseWrit
 		return nil
 	}
 	life := r.life
-	if ask.Lasting {
+	if req.Lasting {
 		life = r.lasting
 	}
 	deadline := now.Add(life).UnixMilli()
-	if err := r.tickets.put(storage, ask.Digest, stored{Deadline: deadline, Claims: ask.Claims, Lasting: ask.Lasting}); err != nil {
-		return full(w, err)
+	if err := r.tickets.put(storage, req.Digest, stored{Deadline: deadline, Claims: req.Claims, Lasting: req.Lasting}); err != nil {
+		return answerIfFull(w, err)
 	}
 	w.WriteHeader(http.StatusNoContent)
 	if _, set := storage.GetAlarm(); set {

@@ -88,15 +88,15 @@ func (s *ticketStore) remove(storage *actors.Storage, digest, deadline string) e
 	return nil
 }
 
-// removeExpired removes expired tickets, the oldest first, at most so many.
-func (s *ticketStore) removeExpired(storage *actors.Storage, now time.Time, most int) error {
-	late, err := storage.List(actors.ListOptions{
-		Prefix: keyDeadline, End: deadlineKey(now.UnixMilli()+1, ""), Limit: most,
+// removeExpired removes at most limit expired tickets, the oldest first.
+func (s *ticketStore) removeExpired(storage *actors.Storage, now time.Time, limit int) error {
+	expired, err := storage.List(actors.ListOptions{
+		Prefix: keyDeadline, End: deadlineKey(now.UnixMilli()+1, ""), Limit: limit,
 	})
 	if err != nil {
 		return err
 	}
-	for _, item := range late {
+	for _, item := range expired {
 		_, digest, _ := parseDeadline(item.Key)
 		if err := s.remove(storage, digest, item.Key); err != nil {
 			return fmt.Errorf("forget a ticket: %w", err)
@@ -125,8 +125,8 @@ func parseDeadline(key string) (at time.Time, digest string, ok bool) {
 	return time.UnixMilli(millis), digest, ok && err == nil
 }
 
-// full answers that the room is full if that is the error.
-func full(w http.ResponseWriter, err error) error {
+// answerIfFull answers 503 if err means that the storage is full, and returns any other error.
+func answerIfFull(w http.ResponseWriter, err error) error {
 	if !errors.Is(err, actors.ErrStorageFull) {
 		return err
 	}

@@ -65,7 +65,7 @@ func (s *safeRooms) add(ring uint64, key persistence.RoomKey) {
 	s.rooms[key] = struct{}{}
 }
 
-// establish owns all these rooms at the same time, and returns those for which that succeeded.
+// establish takes ownership of these rooms concurrently, and returns those for which that succeeded.
 func (r *Rebalancer) establish(ctx context.Context, ring uint64, rooms []persistence.RoomKey) []persistence.RoomKey {
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
