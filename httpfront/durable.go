@@ -98,10 +98,12 @@ func (d *durableAPI) forward(rq *request) error {
 	return rq.answerReply(reply)
 }
 
-// origin returns the scheme and the host of the request's URL.
+// origin returns the scheme and the host of the URL that the client has used. X-Forwarded-Proto needs
+// no trusted proxy: it can only choose https, and the client chooses the host anyway.
 func (rq *request) origin() string {
 	scheme := "http"
-	if rq.ctx.IsTLS() {
+	forwarded, _, _ := strings.Cut(joinedHeader(rq.ctx, fasthttp.HeaderXForwardedProto), ",")
+	if rq.ctx.IsTLS() || strings.EqualFold(strings.TrimSpace(forwarded), "https") {
 		scheme = "https"
 	}
 	return scheme + "://" + string(rq.target.host)

@@ -108,3 +108,19 @@ func TestWebhooksFromElsewhere(t *testing.T) {
 		}
 	}
 }
+
+// TestDurableURLsBehindProxy checks that URLs in answers begin with https if a proxy has ended TLS.
+// Workers send their tokens to the URLs of a subscription.
+func TestDurableURLsBehindProxy(t *testing.T) {
+	_, addr := start(t, realRooms{openSystem(t, durable.Kind(), durable.Subscriptions())})
+	root := addr + "/v1/stream/"
+	res, _ := send(t, "PUT", "http://"+root+"a", "", "X-Forwarded-Proto", "https")
+	if got, want := res.Header.Get("Location"), "https://"+root+"a"; got != want {
+		t.Errorf("the new stream is at %q, want %q", got, want)
+	}
+	config := `{"type":"webhook","streams":["a"],"webhook":{"url":"http://` + addr + `/unused"}}`
+	_, body := send(t, "PUT", "http://"+root+durable.SubscriptionsURL+"s", config, "X-Forwarded-Proto", "https, http")
+	if want := "https://" + root + durable.KeysURL; !strings.Contains(body, want) {
+		t.Errorf("the subscription is %s, want its keys at %s", body, want)
+	}
+}
