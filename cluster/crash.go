@@ -88,8 +88,8 @@ func (s *crashes) forget(obsolete func(node string, incarnation uint64) bool) {
 	maps.DeleteFunc(s.ended, func(n string, i uint64) bool { return ended[n] == i && i != 0 })
 }
 
-// Suspect reports that a connection to the node broke. If the node has crashed, the leader gets to
-// know it. It never blocks.
+// Suspect reports that a connection to the node broke. If the node has crashed, the leader learns
+// of it. It never blocks.
 func (c *Cluster) Suspect(node string) { c.detector.suspect(node) }
 
 // crashDetector notices within milliseconds that the process of another node has ended. It does not

@@ -46,7 +46,7 @@ func (j *joiner) form(ctx context.Context, joined func()) {
 	for {
 		done, err := former.Step(ctx, time.Now())
 		if err != nil {
-			j.fail(fmt.Errorf("this node can't store its promise: %w", err))
+			j.fail(fmt.Errorf("this node can't store which cluster it joins: %w", err))
 			return
 		}
 		if done {
@@ -102,7 +102,7 @@ func (j *joiner) Identify(ctx context.Context, to form.Peer) error {
 	return j.ask(ctx, to, askIdentify, j.identity(), new(identity))
 }
 
-// ask sends a request. It stops this node if the other one refuses it for good.
+// ask sends a request. It stops this node if the other one refuses it permanently.
 func (j *joiner) ask(ctx context.Context, to form.Peer, kind string, in, out any) error {
 	err := j.net.callAt(ctx, to.Member.Name, to.Member.Control, kind, in, out)
 	if no, ok := errors.AsType[*control.Refusal](err); ok && no.Final {

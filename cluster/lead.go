@@ -186,7 +186,7 @@ var changes = map[agree.Reason]string{
 	agree.ReasonLeave:     "nodes are stopping, so others take their rooms",
 	agree.ReasonJoin:      "nodes join and copy rooms",
 	agree.ReasonPromote:   "nodes have copied their rooms and are full members now",
-	agree.ReasonReplace:   "all nodes with rooms are lost for good, so others continue with the rooms that they had copied",
+	agree.ReasonReplace:   "all nodes with rooms are lost permanently, so others continue with the rooms that they had copied",
 	agree.ReasonReturn:    "nodes that were stopping are back",
 	agree.ReasonLost:      "nodes have been away for so long that their disks count as lost",
 	agree.ReasonFound:     "nodes whose disks counted as lost are back",
@@ -276,8 +276,8 @@ func (l *leader) tooFewAlive() bool {
 	return 2*len(alive) <= voters
 }
 
-// transferIfUnfit asks another node to lead if this one has a problem, or has heard too few nodes for
-// long.
+// transferIfUnfit asks another node to lead if this one has a problem, or if gossip has reported too
+// few nodes for a long time.
 func (l *leader) transferIfUnfit(t *term, tooFew bool) {
 	if !tooFew {
 		t.majority = time.Now()

@@ -28,7 +28,7 @@ func TestMembersAndMetrics(t *testing.T) {
 	n.Start("f1")
 	n.Ring("f1", "n1", "n2")
 	leader := n.Leader()
-	n.Eventually("all of them known", func() bool {
+	n.Eventually("n1 knows all members", func() bool {
 		var all []string
 		for _, m := range n.Node("n1").Members() {
 			all = append(all, fmt.Sprint(m.Name, " ", m.State, " ", m.HTTP, " ", m.Roles))
@@ -41,13 +41,13 @@ func TestMembersAndMetrics(t *testing.T) {
 		}
 		return strings.Join(all, ", ") == "f1 full http://f1 [front], n1 full http://n1 [front room], n2 full http://n2 [front room]"
 	})
-	n.Eventually("figures", func() bool {
+	n.Eventually("the metrics show ring 2 without a handover", func() bool {
 		return gauge(t, registry, "parlor_cluster_ring_version") == 2 &&
 			gauge(t, registry, "parlor_cluster_rings_unretired") == 1 &&
 			gauge(t, registry, "parlor_cluster_handover_pending") == 0
 	})
 	n.Kill("n2", "f1")
-	n.Eventually("the dead", func() bool {
+	n.Eventually("the killed nodes are shown as dead", func() bool {
 		m := n.Node("n1").Members()
 		return m[1].State == "full" && m[0].State == "dead" && m[2].State == "dead" && m[2].HTTP == ""
 	})

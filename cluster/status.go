@@ -219,7 +219,7 @@ func (c *Cluster) waitsFor() (why, remedy string) {
 			"if this lasts, look for a firewall that blocks the port after that of --cluster"
 	}
 	return fmt.Sprintf("%d of the %d nodes that vote are missing: %s%s", len(missing), len(voters), strings.Join(missing, ", "), c.unknownNames()),
-		`start them again. If they are lost for good with their disks, stop this node and use parlor recover`
+		`start them again. If they are lost permanently with their disks, stop this node and use parlor recover`
 }
 
 // waitsToForm is waitsFor before the cluster exists.

@@ -49,11 +49,11 @@ func (t *tracker) update(now time.Time, cluster string, peers []gossip.Peer, gon
 	}
 	away := map[string]absence{}
 	for _, name := range listed {
-		if _, here := alive[name]; here {
+		if _, isAlive := alive[name]; isAlive {
 			continue
 		}
 		a, known := t.away[name]
-		if was, here := t.alive[name]; here {
+		if was, isAlive := t.alive[name]; isAlive {
 			a = absence{since: now, started: was.Meta.Started}
 		} else if !known {
 			a = absence{since: t.began}
@@ -183,9 +183,9 @@ func (c *Cluster) refresh() {
 func (t *tracker) replaced(node string, incarnation uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p, here := t.alive[node]
+	p, isAlive := t.alive[node]
 	_, away := t.away[node]
-	return here && p.Meta.Started != incarnation || !here && !away
+	return isAlive && p.Meta.Started != incarnation || !isAlive && !away
 }
 
 // updateDirectory makes a new directory from gossip and the rings. Concurrent calls may store an

@@ -89,7 +89,7 @@ func TestProvenCrashIsOfOneProcess(t *testing.T) {
 	}
 	tr.update(time.Unix(4, 0), "x", []gossip.Peer{peer("a", "x", 8)}, nil, []string{"a"})
 	if o := tr.observe(time.Unix(4, 0), cr.proven); len(o.Alive) != 1 {
-		t.Fatalf("the next process is taken for the one before: %+v", o)
+		t.Fatalf("the new process counts as the previous one: %+v", o)
 	}
 	cr.forget(tr.replaced)
 	if cr.proven("a", 7) || len(cr.proofs()) != 0 {

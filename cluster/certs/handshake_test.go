@@ -167,7 +167,7 @@ func TestServerRefuses(t *testing.T) {
 	old := n1.Client("n1")
 	old.MinVersion, old.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 	if atServer, _ := handshake(t, n1.Server(), old); atServer.err == nil {
-		t.Error("TLS 1.2 is taken")
+		t.Error("TLS 1.2 is accepted, want only 1.3")
 	}
 }
 
@@ -190,7 +190,7 @@ func pair(t testing.TB, a *certs.Authority, name string, now time.Time) tls.Cert
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What is not valid yet is backdated by more than the test can wait.
+	// Issue backdates certificates, so one that is not valid yet needs its own start time.
 	if now.After(time.Now()) {
 		return custom(t, a, func(c *x509.Certificate) { c.NotBefore = now })
 	}

@@ -27,7 +27,7 @@ func TestLoad(t *testing.T) {
 	if want := parse(t, content(t, f.cert)).NotAfter; !id.NotAfter().Equal(want) {
 		t.Errorf("ends at %s, want %s", id.NotAfter(), want)
 	}
-	// Certificate and key in one file, with the authority for good measure.
+	// Certificate and key in one file, together with the authority.
 	all := bytes.Join([][]byte{content(t, f.cert), content(t, f.ca), content(t, f.key)}, nil)
 	write(t, f.key, all)
 	if _, err := certs.Load(f.key, f.key, f.ca, "n1"); err != nil {
@@ -148,7 +148,7 @@ func TestReplacementIsChecked(t *testing.T) {
 		return got.state.PeerCertificates[0]
 	}
 
-	write(t, f.cert, content(t, old.cert)) // and the key is still another
+	write(t, f.cert, content(t, old.cert)) // the key does not match it yet
 	if err := id.Refresh(); !errors.Is(err, certs.ErrKeyMismatch) || !serves().Equal(inUse) {
 		t.Errorf("half of a replacement: %v", err)
 	}

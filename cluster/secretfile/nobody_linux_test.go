@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 // TestExposedAsNobody checks files of root and of another user in a process of the user nobody.
 func TestExposedAsNobody(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can become somebody else")
+		t.Skip("only root can run as another user")
 	}
 	for _, c := range []struct {
 		owner int

@@ -14,7 +14,7 @@ import (
 func TestExposedRule(t *testing.T) {
 	for mode := fs.FileMode(0); mode <= fs.ModePerm; mode++ {
 		for _, c := range []struct{ ofRoot, asRoot bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-			// What is anybody's, and what the group may do more than read, is never let pass.
+			// A file is always refused if everybody has access, or if the group may do more than read.
 			want := mode&0o077 != 0
 			if c.ofRoot && !c.asRoot && (mode == 0o440 || mode == 0o640) {
 				want = false

@@ -113,7 +113,7 @@ func shellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// Modes of files, whatever else the umask takes away.
+// Modes of new files. The umask may restrict them further.
 const (
 	secretMode = 0o600
 	publicMode = 0o644

@@ -65,7 +65,7 @@ func TestCertFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The umask may take more away, and nothing may be added.
+		// The umask may remove permissions, but there must be no additional ones.
 		if mode, ok := want[e.Name()]; !ok || info.Mode().Perm()&^mode != 0 || info.Mode().Perm()&0o600 != 0o600 {
 			t.Errorf("%s has mode %v, want %v", e.Name(), info.Mode(), mode)
 		}

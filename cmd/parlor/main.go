@@ -125,8 +125,8 @@ func unknownCommand(name string) error {
 	for _, c := range commands() {
 		names = append(names, c.name)
 	}
-	if say := find(commandSynonyms, name); say != "" {
-		return cli.Usagef("there is no command %q%s", name, say)
+	if advice := find(commandSynonyms, name); advice != "" {
+		return cli.Usagef("there is no command %q%s", name, advice)
 	}
 	if strings.HasPrefix(name, "-") {
 		return cli.Usagef("write the command before the flag %s, as in parlor serve --listen localhost:9000", name)
@@ -158,13 +158,13 @@ func runHelp(ctx context.Context, args []string, p process) error {
 }
 
 // synonym has words that people know from other programs, and what to write here.
-type synonym struct{ words, say string }
+type synonym struct{ words, advice string }
 
 // find returns what to write instead of a word, to be added to an error, or "".
 func find(all []synonym, word string) string {
 	for _, other := range all {
 		if slices.Contains(strings.Fields(other.words), strings.ToLower(word)) {
-			return ": " + other.say
+			return ": " + other.advice
 		}
 	}
 	return ""

@@ -148,7 +148,7 @@ func TestTailPrints(t *testing.T) {
 	}
 }
 
-// TestTailReconnects says what became of each connection.
+// TestTailReconnects checks that tail reports how each connection ended.
 func TestTailReconnects(t *testing.T) {
 	s := newStreamServer(t,
 		streaming("id: 7-1\ndata: {}\n\nid: 7-2\ndata: {}\n\nid: 7-3\ndata: cut"),
@@ -160,7 +160,7 @@ func TestTailReconnects(t *testing.T) {
 	o.count = 5
 	got := tail(t, s.URL, o, 100)
 	if got.err == nil || !strings.Contains(got.notes, "from 7-3 to 7-4 without") {
-		t.Errorf("a bookmark that skips a message is not complained of: %+v", got)
+		t.Errorf("a bookmark that skips a message is not reported: %+v", got)
 	}
 	if want := "7-1 message {}\n7-2 message {}\n7-3 message {}\n8-5 message {}\n8-6 message {}\n"; got.out != want {
 		t.Errorf("printed %q", got.out)

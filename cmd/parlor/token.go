@@ -57,8 +57,8 @@ func (l *list) Set(text string) error {
 	return nil
 }
 
-// maxTokenLife is the maximum of --ttl. A token can't be revoked.
-const maxTokenLife = 10 * 365 * day
+// maxTokenTTL is the maximum of --ttl. A token can't be revoked.
+const maxTokenTTL = 10 * 365 * day
 
 // tokenPayload is the payload of a new token.
 type tokenPayload struct {
@@ -108,8 +108,8 @@ func (o *tokenOptions) sign(now time.Time) (string, error) {
 	if o.keyFile == "" {
 		return "", cli.Usagef("key-file: is required; parlor token secret --out FILE makes a key")
 	}
-	if o.ttl < time.Second || o.ttl > maxTokenLife {
-		return "", cli.Usagef("ttl: must be from %s to %s", time.Second, maxTokenLife)
+	if o.ttl < time.Second || o.ttl > maxTokenTTL {
+		return "", cli.Usagef("ttl: must be from %s to %s", time.Second, maxTokenTTL)
 	}
 	key, err := auth.ReadSigningKey(o.keyFile)
 	if errors.Is(err, auth.ErrKey) {

@@ -127,7 +127,7 @@ func TestTokenRefuses(t *testing.T) {
 		{"a user of two lines", with("--sub", "a\nb"), cli.ExitUsage, "token_claims"},
 		{"no time", with("--ttl", "0s"), cli.ExitUsage, "ttl: "},
 		{"time gone by", with("--ttl", "-1h"), cli.ExitUsage, "ttl: "},
-		{"for ever", with("--ttl", "90000h"), cli.ExitUsage, "ttl: "},
+		{"too long", with("--ttl", "90000h"), cli.ExitUsage, "ttl: "},
 		{"a token too long", with("--aud", strings.Repeat("x", 9000)), cli.ExitFailure, "more than 8192"},
 		{"an argument", with("explain"), cli.ExitUsage, "wrong number of arguments"},
 		{"an old secret", []string{"secret", "--out", file}, cli.ExitUsage, "exists already"},

@@ -96,7 +96,7 @@ func TestExplain(t *testing.T) {
 			t.Errorf("%v: %v, %q; want %q", tc.payload, err, out.String(), tc.want)
 		}
 		if strings.ContainsRune(out.String(), '\x1b') {
-			t.Errorf("%v steers the terminal: %q", tc.payload, out.String())
+			t.Errorf("%v prints control characters: %q", tc.payload, out.String())
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Build builds a program, with the race detector if the test has it, and returns
-// the path of the executable, which is gone when t ends. The program is named by
-// its import path, or by its folder, which begins with a dot or is a whole path.
+// the path of the executable, which is removed when t ends. The program is named by
+// its import path, or by its folder, which begins with a dot or is an absolute path.
 func Build(t *testing.T, program string) string {
 	t.Helper()
 	path, err := BuildIn(t.TempDir(), program)
@@ -20,10 +20,10 @@ func Build(t *testing.T, program string) string {
 	return path
 }
 
-// BuildIn is Build for what several tests use: the executable is in dir. It may be
+// BuildIn is Build for a program that several tests use: the executable is in dir. It may be
 // called from any goroutine.
 func BuildIn(dir, program string) (string, error) {
-	full, err := filepath.Abs(program) // a dot has no name to call the executable by
+	full, err := filepath.Abs(program) // for ".", the executable gets the name of the folder
 	if err != nil {
 		return "", err
 	}

@@ -19,8 +19,7 @@ import (
 // Output collects what is written to it.
 type Output = nodes.Output
 
-// Process is a child of a test, which kills it at its end. Methods that fail end
-// the test.
+// Process is a child process that is killed when its test ends. If a method fails, it ends the test.
 type Process struct {
 	*nodes.Process
 	t *testing.T
@@ -39,8 +38,8 @@ func Command(t *testing.T, program string, args ...string) *exec.Cmd {
 	return nodes.Command(ctx, program, args...)
 }
 
-// LookPath returns where a program of a Debian package is, and skips the test
-// where it is not installed.
+// LookPath returns the path of a program from a Debian package. It skips the test if the program is
+// not installed.
 func LookPath(t *testing.T, program, from string) string {
 	t.Helper()
 	for _, place := range []string{program, filepath.Join("/usr/sbin", program)} {
@@ -68,14 +67,14 @@ func Adopt(t *testing.T, started *nodes.Process) *Process {
 	p := &Process{Process: started, t: t}
 	t.Cleanup(func() {
 		p.Process.Kill()
-		said := p.Printed()
+		printed := p.Printed()
 		for _, sign := range []string{"WARNING: DATA RACE", "panic:", "fatal error:", "panicked"} {
-			if strings.Contains(said, sign) {
+			if strings.Contains(printed, sign) {
 				t.Errorf("%s wrote %q", p.Cmd.Path, sign)
 			}
 		}
 		if t.Failed() {
-			t.Logf("%s wrote:\n%s", strings.Join(p.Cmd.Args, " "), said)
+			t.Logf("%s wrote:\n%s", strings.Join(p.Cmd.Args, " "), printed)
 		}
 	})
 	return p

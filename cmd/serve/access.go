@@ -9,8 +9,8 @@ import (
 	"github.com/parlor-sse/parlor/httpfront/ticket"
 )
 
-// keyed reports whether there are keys for tokens. Without keys, clients need no tokens.
-func (a *access) keyed() bool { return len(a.jwtKeyFiles)+len(a.jwksFiles) > 0 }
+// hasKeys reports whether there are keys for tokens. Without keys, clients need no tokens.
+func (a *access) hasKeys() bool { return len(a.jwtKeyFiles)+len(a.jwksFiles) > 0 }
 
 // readKeys reads all key files. It returns the reason for each key that can't be used, and an error
 // that has the name of the setting.

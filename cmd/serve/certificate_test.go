@@ -84,7 +84,7 @@ func TestCertificateIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.refresh(); err == nil || shown() != "old" {
-		t.Errorf("with the key of before: %v, shown is %s", err, shown())
+		t.Errorf("with the old key: %v, shown is %s", err, shown())
 	}
 	if err := os.Rename(filepath.Join(dir, "new-key.pem"), keyFile); err != nil {
 		t.Fatal(err)

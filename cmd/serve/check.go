@@ -66,7 +66,7 @@ func (c *checker) check() error {
 	c.checkWebhook()
 	c.checkHTTP()
 	switch {
-	case c.invalid["cluster"]: // it is not known whether the node shall be in a cluster
+	case c.invalid["cluster"]: // it is not known whether the node should be in a cluster
 	case c.cluster == "":
 		c.checkSingleNode()
 	default:
@@ -81,13 +81,13 @@ func (c *checker) exposed(addr string) bool { return addr != "" && !c.insecure &
 
 // wantsTokens reports whether a key file for tokens is set, even if its name is invalid.
 func (c *checker) wantsTokens() bool {
-	return c.access.keyed() || c.invalid["jwt-key-file"] || c.invalid["jwks-file"]
+	return c.access.hasKeys() || c.invalid["jwt-key-file"] || c.invalid["jwks-file"]
 }
 
 func (c *checker) checkTokens() {
 	a := &c.access
 	switch {
-	case a.keyed():
+	case a.hasKeys():
 		keys, skipped, err := a.readKeys()
 		if err != nil {
 			c.errs = append(c.errs, err)
@@ -98,7 +98,7 @@ func (c *checker) checkTokens() {
 		c.refuseErr("jwt-key-file", err)
 	case !c.wantsTokens():
 		a.anonymous = cmp.Or(a.anonymous, anonymousAll)
-		// Whoever sets these expects that clients need tokens.
+		// A user who sets these expects that clients need tokens.
 		c.refuseIf("has an effect only with tokens, so set --jwt-key-file too", map[string]bool{
 			"jwt-issuer":          a.jwtIssuer != "",
 			"jwt-audience":        a.jwtAudience != "",
@@ -197,7 +197,7 @@ func (c *checker) checkSingleNode() {
 	case quorumMemory:
 		c.refuse("durability", "%s is for a cluster; for a single node use %s", c.durability, inMemory)
 	}
-	// Whoever sets these expects a cluster.
+	// A user who sets these expects a cluster.
 	c.refuseIf("has an effect only in a cluster, so set --cluster too", map[string]bool{
 		"join":            len(c.join) > 0,
 		"expect":          c.expect > 1,

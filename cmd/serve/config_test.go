@@ -24,7 +24,7 @@ import (
 // load returns the configuration of parlor serve.
 func load(t *testing.T, args, environ []string) (config, error) {
 	t.Helper()
-	return loadConfig(Program{Environ: pure(environ)}, args, io.Discard)
+	return loadConfig(Program{Environ: onlyEnv(environ)}, args, io.Discard)
 }
 
 func writeFile(t *testing.T, name, content string) string {

@@ -50,7 +50,7 @@ func (n *Node) watchHealth(ctx context.Context) {
 		}
 		if !started && (why == "" || n.cluster != nil && n.cluster.View() == nil) {
 			// The first nodes of a cluster wait for each other. Without this, a script that
-			// starts one after the other would wait for ever.
+			// starts one after the other would wait forever.
 			started = true
 			if err := notifySystemd(); err != nil {
 				n.log.Warn("can't notify systemd that the service has started", "err", err)

@@ -35,7 +35,7 @@ type warnings struct {
 	muted   atomic.Bool        // write nothing
 
 	mu    sync.Mutex
-	since time.Time           // guarded by mu; the begin of count
+	since time.Time           // guarded by mu; when count was last cleared
 	known map[string]*warning // guarded by mu; at most maxKnown, by text and cause
 	count map[string]int      // guarded by mu; number of causes, by text
 }

@@ -15,7 +15,7 @@ import (
 // The workers of fasthttp end some time after the last connection, so they do not count as leaks.
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
-		Main(stubborn())
+		Main(slowToStop())
 	}
 	leaks.Main(m, goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
@@ -36,5 +36,5 @@ func run(ctx context.Context, p Program, args ...string) result {
 	return result{err, code, stdout.String(), stderr.String()}
 }
 
-// pure returns an environment without the variables of the test process.
-func pure(environ []string) []string { return append([]string{}, environ...) }
+// onlyEnv returns an environment without the variables of the test process.
+func onlyEnv(environ []string) []string { return append([]string{}, environ...) }

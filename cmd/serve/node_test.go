@@ -34,7 +34,7 @@ func start(t *testing.T, p Program, args ...string) *running {
 		}
 		return own(ctx, n)
 	}
-	p.Environ = pure(p.Environ)
+	p.Environ = onlyEnv(p.Environ)
 	args = append([]string{"--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--data", t.TempDir(), "--node", "n1"}, args...)
 	go func() {
 		defer close(r.ended)

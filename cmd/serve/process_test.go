@@ -12,14 +12,14 @@ import (
 )
 
 // asProgram is an environment variable. If it is set, the test executable runs the program
-// stubborn.
+// slowToStop.
 const asProgram = "SERVE_TEST_AS_PROGRAM"
 
-// stubborn prints what happens to it. With --stay it does not end when it should.
-func stubborn() Program {
+// slowToStop prints what happens to it. With --stay it does not end when it should.
+func slowToStop() Program {
 	stay := false
 	return Program{
-		Name:  "stubborn",
+		Name:  "slowToStop",
 		Flags: func(fs *flag.FlagSet) { fs.BoolVar(&stay, "stay", false, "stay") },
 		Started: func(ctx context.Context, _ *Node) error {
 			_, _ = os.Stdout.WriteString("started\n")
@@ -49,7 +49,7 @@ func TestMainProcess(t *testing.T) {
 		"background, interrupt now": {[]string{"--stay"}, []syscall.Signal{syscall.SIGINT, syscall.SIGINT}, "exit status 1", "msg=draining", true},
 		"background, end now":       {[]string{"--stay"}, []syscall.Signal{syscall.SIGINT, syscall.SIGTERM}, "signal: terminated", "msg=draining", true},
 		"help":                      {[]string{"--help"}, nil, "exit status 0", "", false},
-		"bad flag":                  {[]string{"--sty"}, nil, "exit status 2", "stubborn: there is no flag --sty (did you mean --stay?)", false},
+		"bad flag":                  {[]string{"--sty"}, nil, "exit status 2", "slowToStop: there is no flag --sty (did you mean --stay?)", false},
 		"no address":                {[]string{"--listen", "203.0.113.1:1", "--insecure"}, nil, "exit status 1", "choose one that it has with --listen", false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -138,7 +138,7 @@ const aboutWidth = 80
 func (p Program) about() string {
 	return fill(cmp.Or(p.About, "Runs a server.")+
 		" Without flags, only this machine can reach the server, and its data is in "+cmp.Or(p.Data, defaultData)+
-		". SIGTERM or SIGINT stops it in good order; a second signal stops it at once.") +
+		". SIGTERM or SIGINT stops it gracefully; a second signal stops it at once.") +
 		"\n\n" +
 		fill("Each flag"+p.ofNodes()+` can also be set by the environment variable PARLOR_FLAG_NAME, or by a
 		line "flag-name = value" in the file of --config. Flags have precedence over the

@@ -26,7 +26,7 @@ func checkRefusals(t *testing.T, cases []refusal) {
 	cancel()
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			got := run(ended, Program{Environ: pure(tc.environ)}, tc.args...)
+			got := run(ended, Program{Environ: onlyEnv(tc.environ)}, tc.args...)
 			if got.code != cli.ExitUsage || got.stdout != "" {
 				t.Errorf("code %d, output %q", got.code, got.stdout)
 			}

@@ -182,7 +182,7 @@ func TestRunReleasesResources(t *testing.T) {
 	data := t.TempDir()
 	r := start(t, Program{}, "--data", data)
 	args := []string{"--listen", "127.0.0.1:0", "--admin", "off", "--data", data}
-	got := run(t.Context(), Program{Environ: pure(nil)}, args...)
+	got := run(t.Context(), Program{Environ: onlyEnv(nil)}, args...)
 	if got.code != cli.ExitUsage || !strings.HasPrefix(got.stderr, "parlor serve: data: can't use "+data) {
 		t.Errorf("a directory in use: %+v", got)
 	}
@@ -200,7 +200,7 @@ func TestRunReleasesResources(t *testing.T) {
 func TestRunBesideAnother(t *testing.T) {
 	data := t.TempDir()
 	first := start(t, Program{}, "--data", data, "--listen", "localhost:0")
-	got := run(t.Context(), Program{Environ: pure(nil)}, "--data", data, "--listen", first.node.Addr().String(), "--admin", first.node.admin[0].Addr().String())
+	got := run(t.Context(), Program{Environ: onlyEnv(nil)}, "--data", data, "--listen", first.node.Addr().String(), "--admin", first.node.admin[0].Addr().String())
 	lines := strings.Split(strings.TrimSpace(got.stderr), "\n")
 	for i, flag := range []string{"--listen", "--admin", "--data"} {
 		if len(lines) != 3 || !strings.Contains(lines[i], flag) {

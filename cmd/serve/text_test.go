@@ -69,7 +69,7 @@ func TestValuesAsWritten(t *testing.T) {
 		`port = 80`:                       `port: there is no such setting (did you mean listen?)`,
 	} {
 		path := writeFile(t, "parlor.conf", line+"\n")
-		got := run(t.Context(), Program{Environ: pure(nil)}, "--config", path, "--check")
+		got := run(t.Context(), Program{Environ: onlyEnv(nil)}, "--config", path, "--check")
 		found := strings.Contains(strings.ReplaceAll(got.stderr, path, "FILE"), want)
 		for shown := range strings.Lines(got.stdout) {
 			_, value, _ := strings.Cut(shown, " = ")
@@ -100,8 +100,8 @@ func TestLineEnds(t *testing.T) {
 func TestCheckPrintsAConfiguration(t *testing.T) {
 	args := []string{"--data", `"x # y"`, "--host", "a.example", "--host", "[::1]:90", "--idle", "1d", "--jwt-key-file",
 		writeFile(t, "key", strings.Repeat("k", 32)), "--jwt-issuer", "it's", "--check"}
-	first := run(t.Context(), Program{Environ: pure(nil)}, args...)
-	second := run(t.Context(), Program{Environ: pure(nil)}, "--config", writeFile(t, "parlor.conf", first.stdout), "--check")
+	first := run(t.Context(), Program{Environ: onlyEnv(nil)}, args...)
+	second := run(t.Context(), Program{Environ: onlyEnv(nil)}, "--config", writeFile(t, "parlor.conf", first.stdout), "--check")
 	values := func(out string) (all []string) {
 		for line := range strings.Lines(out) {
 			all = append(all, strings.TrimRight(line[:strings.LastIndex(line, "#")], " "))
@@ -136,6 +136,6 @@ func TestDataOfALiteralName(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := load(t, args, nil); err == nil || !strings.Contains(err.Error(), "move it to rooms") {
-		t.Errorf("the other directory is passed over: %v", err)
+		t.Errorf("the other directory is ignored: %v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Chat is a room with a conversation. Questions are messages of the room. Each answer is a durable
-// stream, which work beside the room writes.
+// stream, which the room writes in the background.
 type Chat struct{}
 
 const maxQuestion = 10_000 // bytes

@@ -29,7 +29,7 @@ func TestAuction(t *testing.T) {
 		expect("opened twice", vase.Post("/open", invitation), "opened")
 		expect("first bid", vase.Post("/bid/10?client=ann", ""), "")
 		expect("equal bid", vase.Post("/bid/10?client=ben", ""), "invalid_amount")
-		expect("bid of a stranger", vase.Post("/bid/99?client=eve", ""), "not_invited")
+		expect("bid without an invitation", vase.Post("/bid/99?client=eve", ""), "not_invited")
 		n.Crash()
 
 		ben := vase.Connect("ben")
@@ -49,7 +49,7 @@ func TestAuction(t *testing.T) {
 }
 
 // TestProgram checks over HTTP that a bidder gets the state with its place among the messages, and
-// that a stranger gets nothing.
+// that an uninvited client gets nothing.
 func TestProgram(t *testing.T) {
 	n := nodetest.Start(t, proctest.Build(t, "."))
 	n.Post("/rooms/vase/fetch/open?kind=auction", invitation, nil)
@@ -63,7 +63,7 @@ func TestProgram(t *testing.T) {
 	}
 	for _, path := range []string{"/connect?room=vase&client=eve&", "/events?room=vase&", "/rooms/vase/history?", "/rooms/vase/subscribers?"} {
 		if a, err := n.Ask(http.MethodGet, path+"kind=auction", "", ""); err != nil || a.Status != http.StatusForbidden || a.Code() != "not_invited" {
-			t.Errorf("a stranger at %s: %v, %v; want 403 not_invited", path, a, err)
+			t.Errorf("an uninvited client at %s: %v, %v; want 403 not_invited", path, a, err)
 		}
 	}
 }

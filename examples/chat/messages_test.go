@@ -71,11 +71,11 @@ func TestPublishRefuses(t *testing.T) {
 		_, err := lobby.Publish("", tc.body)
 		wantRefusal(t, tc.body, err, http.StatusUnprocessableEntity, tc.code)
 	}
-	whisper := actors.Publication{
+	direct := actors.Publication{
 		Room: lobby.Key, Client: "bob", Body: []byte(`{"from":"ada","message":"Psst"}`),
 	}
-	_, err := lobby.Node.Publish(t.Context(), whisper)
-	wantRefusal(t, "a whisper", err, http.StatusUnprocessableEntity, "no_whispers")
+	_, err := lobby.Node.Publish(t.Context(), direct)
+	wantRefusal(t, "a message to one client", err, http.StatusUnprocessableEntity, "no_whispers")
 	if got := messages(t, lobby); len(got) != 0 {
 		t.Errorf("refused messages are stored: %+v", got)
 	}

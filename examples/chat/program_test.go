@@ -89,7 +89,7 @@ func oneNode(t *testing.T, program string) {
 	second := enter(n, "ada")
 	second.Wait(1, "people")
 	enter(n, "bob")
-	waitForChanges(t, guest, 2, "joined bob") // and nothing of the second ada
+	waitForChanges(t, guest, 2, "joined bob") // no event for the second stream of ada
 	waitForPeople(t, n, 1, "ada", "bob")
 
 	var receipt struct{ Answer struct{ N int } }
@@ -111,7 +111,7 @@ func oneNode(t *testing.T, program string) {
 
 	n.Kill()
 	n.Run()
-	again := enter(n, "bob") // who was there without a break, as far as he is concerned
+	again := enter(n, "bob") // for this client there was no interruption
 	waitForPeople(t, n, 0, "bob")
 	again.Wait(1, "people")
 	var kept struct{ Messages []Message }

@@ -125,7 +125,7 @@ func refused(t *testing.T, b *chromium.Browser, program string) {
 	f.untilState("ended")
 	f.tab.Run(nil, `window.calls = [];`)
 	other := open(t, b, n.URL("/"))
-	other.connect("a") // asks for its room as well, and is refused with the other one's
+	other.connect("a") // the shared stream has both rooms, so this tab is refused too
 	other.untilState("ended")
 	f.tab.Run(nil, `window.handle.close();`)
 	other.tab.Run(nil, `window.handle.close();`)

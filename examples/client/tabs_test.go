@@ -143,7 +143,7 @@ func leaderFrozen(t *testing.T, b *chromium.Browser, program string) {
 // leaderLeaves opens another page in the tab of the leader. The browser keeps the old page frozen,
 // and another tab becomes the leader at once. When the user returns, no message is missing.
 func leaderLeaves(t *testing.T, b *chromium.Browser, program string) {
-	n := nodetest.Start(t, program, "--heartbeat", "1m") // in silence nothing happens for long
+	n := nodetest.Start(t, program, "--heartbeat", "1m") // so that no heartbeat timeout changes the leader
 	tabs := []follower{follow(t, b, n.URL("/"), "a"), follow(t, b, n.URL("/"), "a")}
 	lead, others := leader(t, tabs)
 	n.PublishNumbers("a", 1, 3)

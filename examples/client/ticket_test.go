@@ -95,7 +95,7 @@ func tickets(t *testing.T, b *chromium.Browser, program string) {
 	}
 	n.WaitForStreams("a", 1)
 
-	// While no ticket is to be had, the tabs wait for one.
+	// While no ticket is available, the tabs wait for one.
 	lead, others := leader(t, tabs)
 	seen := lead.openings()
 	others[0].tab.Run(nil, `window.token = "wrong";`)

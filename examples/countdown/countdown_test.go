@@ -44,7 +44,7 @@ func TestStartAndCancel(t *testing.T) {
 		t.Errorf("it runs: %+v, later %+v", first, later)
 	}
 	if s := ask(t, egg, http.MethodPost, "/start?seconds=600"); !s.Deadline.After(first.Deadline.Time) {
-		t.Errorf("started anew: %+v", s)
+		t.Errorf("started again: %+v", s)
 	}
 	if s := ask(t, egg, http.MethodPost, "/cancel"); s != (State{}) {
 		t.Errorf("cancelled: %+v", s)

@@ -43,7 +43,7 @@ func openFrom(t *testing.T, from netip.Addr, url string) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What a client claims of itself must not count.
+	// The address that a client sends itself must be ignored.
 	req.Header.Set("X-Forwarded-For", "192.0.2.7")
 	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	transport := &http.Transport{DialContext: dialer.DialContext}
@@ -73,6 +73,6 @@ func ownAddress(t *testing.T) netip.Addr {
 			return ip
 		}
 	}
-	t.Skip("this machine has no IPv4 address but on loopback, whose streams nobody counts")
+	t.Skip("this machine has only loopback addresses, whose streams have no limit")
 	return netip.Addr{}
 }

@@ -1,5 +1,4 @@
-// Package deploy_test runs the very files of this folder, as far as that is
-// possible without the systems that they are for: nginx and HAProxy stand before
-// three real nodes, and the settings in the other files start nodes. A test whose
-// program is not installed is skipped, and says which package it wants.
+// Package deploy_test tests the files of this folder, as far as that is possible without their target
+// systems. nginx and HAProxy run in front of three real nodes, and nodes are started with the settings
+// of the other files. If a program is not installed, its test is skipped and names the package.
 package deploy_test

@@ -27,7 +27,7 @@ func TestFiles(t *testing.T) {
 		"compose":    testCompose,
 		"kubernetes": testKubernetes,
 		"metrics":    testMetrics,
-		"vocabulary": testVocabulary,
+		"vocabulary": testFlagNames,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, setup{program, keys, token}) })
 	}

@@ -88,7 +88,7 @@ func surviveSilence(t *testing.T, at *nodetest.Node) {
 // hideTokens checks that the proxy's log does not contain a token from a URL, neither for
 // successful nor for failed requests.
 func hideTokens(t *testing.T, at *nodetest.Node, service *proctest.Process, start proxy) {
-	unreachable, alone := startBefore(t, start, ports.Local(ports.Take(t)))
+	unreachable, alone := startInFrontOf(t, start, ports.Local(ports.Take(t)))
 	for _, p := range []struct {
 		at      *nodetest.Node
 		service *proctest.Process
@@ -193,7 +193,7 @@ func silentNode(t *testing.T, start proxy) {
 		<-r.Context().Done()
 	}))
 	t.Cleanup(silent.Close)
-	at, _ := startBefore(t, start, silent.Listener.Addr().String())
+	at, _ := startInFrontOf(t, start, silent.Listener.Addr().String())
 
 	s := at.Open("/connect", "X-Forwarded-For: 192.0.2.7")
 	got := <-asked
@@ -224,9 +224,9 @@ func noticeLeaving(t *testing.T, start proxy) {
 		ended <- r.URL.Query().Get("client")
 	}))
 	t.Cleanup(silent.Close)
-	at, _ := startBefore(t, start, silent.Listener.Addr().String())
+	at, _ := startInFrontOf(t, start, silent.Listener.Addr().String())
 
-	// An attempt for which the machine took longer than the proxy waits says nothing.
+	// An attempt that took longer than the proxy's timeout proves nothing.
 	wait.Eventually(t, "the node notices that a client has left", func() error {
 		older := at.Open("/connect?client=older")
 		at.Open("/connect?client=newer").Close()
@@ -242,7 +242,7 @@ func noticeLeaving(t *testing.T, start proxy) {
 // withoutNodes uses a proxy without reachable nodes. A stream must get an empty response with status
 // 200, because EventSource reconnects only then. Publishers must get an error.
 func withoutNodes(t *testing.T, start proxy) {
-	at, _ := startBefore(t, start, ports.Local(ports.Take(t)))
+	at, _ := startInFrontOf(t, start, ports.Local(ports.Take(t)))
 	for _, path := range []string{"/connect?room=a", "/events?room=a"} {
 		a, err := at.Ask(http.MethodGet, path, "", "")
 		if err != nil || a.Status != http.StatusOK || !strings.HasPrefix(string(a.Body), "retry: ") ||
@@ -255,8 +255,8 @@ func withoutNodes(t *testing.T, start proxy) {
 	}
 }
 
-// startBefore starts a proxy that has the same address for all three nodes.
-func startBefore(t *testing.T, start proxy, node string) (*nodetest.Node, *proctest.Process) {
+// startInFrontOf starts a proxy that has the same address for all three nodes.
+func startInFrontOf(t *testing.T, start proxy, node string) (*nodetest.Node, *proctest.Process) {
 	t.Helper()
 	listen := ports.Local(ports.Take(t))
 	return nodetest.At(t, "the proxy for "+node, listen), start(t, listen, [3]string{node, node, node})

@@ -19,9 +19,9 @@ import (
 // testSystemd checks the unit with systemd, and starts nodes with its settings.
 func testSystemd(t *testing.T, with setup) {
 	settings := adapted(t, "parlor.conf",
-		"10.0.0.1:7946,10.0.0.2:7946,10.0.0.3:7946", "127.0.0.1:1", // one more peer, who is not there
+		"10.0.0.1:7946,10.0.0.2:7946,10.0.0.3:7946", "127.0.0.1:1", // one more peer, which does not exist
 		"/etc/parlor/keys", with.keys)
-	// The file is of one node, which flags make into any of the three.
+	// The file configures one node. Flags adapt it to each of the three.
 	cluster := nodetest.StartClusterWithToken(t, with.program, with.token, 3, "serve", "--config", settings,
 		"--cluster-cert", filepath.Join(with.keys, "{node}.pem"), "--cluster-key", filepath.Join(with.keys, "{node}-key.pem"))
 	wantTokens(t, cluster)
@@ -48,7 +48,7 @@ func testCompose(t *testing.T, with setup) {
 			t.Errorf("service %s: %v, want its name in PARLOR_NODE, and PARLOR_EXPECT=3", n, env)
 		}
 	}
-	startBy(t, with, file.Services["n1"].Environment)
+	startWithVariables(t, with, file.Services["n1"].Environment)
 }
 
 // testKubernetes starts nodes with the variables of the container, and checks the references
@@ -88,7 +88,7 @@ func testKubernetes(t *testing.T, with setup) {
 		if env["PARLOR_JOIN"] != o.Spec.ServiceName+":7946" {
 			t.Errorf("nodes ask %s, and the service is %s", env["PARLOR_JOIN"], o.Spec.ServiceName)
 		}
-		startBy(t, with, env)
+		startWithVariables(t, with, env)
 	}
 	for _, want := range []string{"Service/parlor", "Service/" + names["StatefulSet/parlor"], "StatefulSet/parlor", "PodDisruptionBudget/parlor"} {
 		if _, ok := names[want]; !ok {
@@ -97,9 +97,9 @@ func testKubernetes(t *testing.T, with setup) {
 	}
 }
 
-// startBy starts three nodes with the variables of a container. Only addresses, directories and the
+// startWithVariables starts three nodes with the variables of a container. Only addresses, directories and the
 // names of key files are different.
-func startBy(t *testing.T, with setup, env map[string]string) {
+func startWithVariables(t *testing.T, with setup, env map[string]string) {
 	t.Helper()
 	files := strings.NewReplacer("/keys/node", filepath.Join(with.keys, "{node}"), "/keys/", with.keys+"/", "/tokens/", with.keys+"/")
 	flags := []string{"serve"}
@@ -110,7 +110,7 @@ func startBy(t *testing.T, with setup, env map[string]string) {
 		}
 		flags = append(flags, fmt.Sprintf("--%s=%s", flagOf(name), files.Replace(env[name])))
 	}
-	// The nodes below have other addresses than those of the file, so these are checked apart.
+	// The nodes below have other addresses than those of the file, so these are checked separately.
 	check := proctest.Command(t, with.program, append(flags, "--check", "--node", "n1", "--cluster", "10.0.0.1:7946", "--data", t.TempDir())...)
 	for i := range check.Args {
 		check.Args[i] = strings.ReplaceAll(check.Args[i], "{node}", "n1")
@@ -168,8 +168,8 @@ var foreign = []string{
 	"--rm", "--memory", "--interval", "--timeout", "--stop-timeout",
 }
 
-// testVocabulary checks that all flags and variables in the files exist.
-func testVocabulary(t *testing.T, with setup) {
+// testFlagNames checks that all flags and variables in the files exist.
+func testFlagNames(t *testing.T, with setup) {
 	var help strings.Builder
 	for _, command := range []string{"serve", "cert", "members", "health", "token", "token secret"} {
 		out, err := exec.Command(with.program, append(strings.Fields(command), "--help")...).Output()

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// gathering is a collector with events from the test.
-type gathering struct {
+// testCollector is a collector with events from the test.
+type testCollector struct {
 	*collector
 	feed    chan []event
 	written chan summary
@@ -19,8 +19,8 @@ type gathering struct {
 	stop    func()
 }
 
-func gather(t *testing.T) *gathering {
-	g := &gathering{feed: make(chan []event), written: make(chan summary, 10)}
+func startCollector(t *testing.T) *testCollector {
+	g := &testCollector{feed: make(chan []event), written: make(chan summary, 10)}
 	g.collector = &collector{log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	g.next = func(ctx context.Context) []event {
 		select {
@@ -54,7 +54,7 @@ func gather(t *testing.T) *gathering {
 	return g
 }
 
-func (g *gathering) add(from, to int) {
+func (g *testCollector) add(from, to int) {
 	var events []event
 	for n := from; n <= to; n++ {
 		events = append(events, numbered(n, 0))
@@ -64,7 +64,7 @@ func (g *gathering) add(from, to int) {
 }
 
 // want waits for a summary with this number of events and this sum.
-func (g *gathering) want(t *testing.T, total int, sum float64) summary {
+func (g *testCollector) want(t *testing.T, total int, sum float64) summary {
 	t.Helper()
 	synctest.Wait()
 	if len(g.written) != 1 {
@@ -77,9 +77,9 @@ func (g *gathering) want(t *testing.T, total int, sum float64) summary {
 	return s
 }
 
-func TestGather(t *testing.T) {
+func TestCollector(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := gather(t)
+		g := startCollector(t)
 		defer g.stop()
 		g.add(1, 9)
 		if len(g.written) != 0 {
@@ -99,7 +99,7 @@ func TestGather(t *testing.T) {
 			t.Errorf("the window was open for %d ms", s.Period.Duration)
 		}
 
-		// Nothing is summed up to nothing.
+		// Without events there is no summary.
 		time.Sleep(10 * windowTime)
 		synctest.Wait()
 		if len(g.written) != 0 {
@@ -108,10 +108,10 @@ func TestGather(t *testing.T) {
 	})
 }
 
-// TestGatherAgain fails to write a summary at first.
-func TestGatherAgain(t *testing.T) {
+// TestCollectorRetries fails to write a summary at first.
+func TestCollectorRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := gather(t)
+		g := startCollector(t)
 		defer g.stop()
 		g.fail = 3
 		g.add(1, 10)
@@ -126,10 +126,10 @@ func TestGatherAgain(t *testing.T) {
 	})
 }
 
-// TestGatherForgets loses the partition while its summary can't be written.
-func TestGatherForgets(t *testing.T) {
+// TestCollectorLosesPartition loses the partition while its summary can't be written.
+func TestCollectorLosesPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := gather(t)
+		g := startCollector(t)
 		defer g.stop()
 		g.fail = 1
 		g.add(1, 10)
@@ -137,17 +137,17 @@ func TestGatherForgets(t *testing.T) {
 		time.Sleep(10 * retryEvery)
 		synctest.Wait()
 		if len(g.written) != 0 {
-			t.Errorf("what is another's is summed up: %v", <-g.written)
+			t.Errorf("events of a lost partition are in a summary: %v", <-g.written)
 		}
 		g.add(11, 20)
 		g.want(t, 10, 155)
 	})
 }
 
-// TestGatherStops ends the context while a summary can't be written.
-func TestGatherStops(t *testing.T) {
+// TestCollectorStops ends the context while a summary can't be written.
+func TestCollectorStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := gather(t)
+		g := startCollector(t)
 		g.fail = 1000
 		g.add(1, 10)
 		g.stop()

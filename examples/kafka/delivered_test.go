@@ -59,7 +59,7 @@ func delivered(t *testing.T, program string) {
 		for _, r := range records {
 			n := uint64(valueOf(r.Value))
 			if n > last+1 || string(r.Key) != "global" {
-				t.Fatalf("%s of room %s follows on %d, want room global, and no number left out", r.Value, r.Key, last)
+				t.Fatalf("%s of room %s follows %d, want room global, and no number left out", r.Value, r.Key, last)
 			}
 			last = max(last, n)
 		}

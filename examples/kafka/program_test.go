@@ -98,7 +98,7 @@ func wantRising(t *testing.T, list []payload, every time.Duration) {
 	t.Helper()
 	for i := 1; i < len(list); i++ {
 		if list[i].Times != list[i-1].Times+1 || list[i].Date < list[i-1].Date+every.Milliseconds() {
-			t.Errorf("%+v follows on %+v, want the next number, one interval later", list[i], list[i-1])
+			t.Errorf("%+v follows %+v, want the next number, one interval later", list[i], list[i-1])
 		}
 	}
 }

@@ -72,6 +72,6 @@ func TestWindow(t *testing.T) {
 		`"lastEventTime":"2026-01-02T12:00:10.000Z","firstEventTime":"2026-01-02T12:00:02.000Z"}}`)
 	w.forget([]int32{0})
 	if _, open := w.deadline(); open {
-		t.Error("a window of which all was forgotten is open")
+		t.Error("the window is open after all its events were removed")
 	}
 }

@@ -1,4 +1,3 @@
-// Package load_test runs the load test for k6 without k6: its functions are run
-// by node against a real server, over a few lines that stand in for what k6
-// offers to scripts. That k6 itself takes the script is not tested.
+// Package load_test tests the k6 script without k6. Node.js runs its functions against a real server,
+// with stubs for the modules of k6. It does not test that k6 itself accepts the script.
 package load_test

@@ -28,7 +28,7 @@ func threeNodes(t *testing.T, program string) {
 	untilListeners(t, c.Nodes[0], "test1", 2)
 	wantSameNumbers(t, 2, all[1:]...)
 
-	// A room whose name does not tell its id knows it wherever it moves.
+	// If the room's name does not contain the id, the room must still know the id after a move.
 	for _, id := range []string{"test1", strings.Repeat("long ", maxID/5)} {
 		ownerDies(t, c, id)
 	}

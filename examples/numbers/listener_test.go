@@ -52,7 +52,7 @@ func (l *listener) next() receivedNumber {
 func (l *listener) from(timestamp string) receivedNumber {
 	l.T.Helper()
 	for {
-		// Timestamps are all of one form, so that their order is that of the text.
+		// All timestamps have the same format, so they can be compared as text.
 		if s := l.next(); s.Timestamp >= timestamp {
 			return s
 		}

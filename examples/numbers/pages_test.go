@@ -54,7 +54,7 @@ func disconnecting(t *testing.T, b *chromium.Browser, program string) {
 	untilListeners(t, n, "test1", 0)
 	before := p.numbers()
 
-	// Numbers that are said meanwhile do not show.
+	// Numbers that are sent meanwhile must not be shown.
 	l := listen(t, n, "test1")
 	missed := l.next()
 	l.Close()
@@ -98,7 +98,7 @@ func errorsShown(t *testing.T, b *chromium.Browser, program string) {
 		p.connect(id)
 		p.untilState("failed", "Not connected", "The server refuses the connection (400): Invalid stream ID")
 	}
-	p.connect("..") // browsers take it for the way up
+	p.connect("..") // browsers read it as the parent folder
 	p.untilState("failed", "Not connected", "The server answers with text/html; charset=utf-8, which is not an event stream.")
 
 	p.connect("test1")

@@ -115,7 +115,7 @@ func sameNumbers(t *testing.T, program string) {
 		differ = differ || a.Number != b.Number
 	}
 	if !differ {
-		t.Error("two streams say the same five numbers")
+		t.Error("two streams send the same five numbers")
 	}
 }
 

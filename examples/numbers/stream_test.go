@@ -12,7 +12,7 @@ var moment = time.Date(2026, 1, 2, 16, 4, 5, 67_000_000, time.FixedZone("", 3600
 
 func TestDraw(t *testing.T) {
 	var seen [maxNumber + 1]bool
-	for range 100 * maxNumber { // that one is never drawn has a chance of 1 in 10^40
+	for range 100 * maxNumber { // the chance that a number is never drawn is 1 in 10^40
 		n := draw("test1", moment)
 		if n.Number < minNumber || n.Number > maxNumber || n.Timestamp != "2026-01-02T15:04:05.067Z" || n.ID != "test1" {
 			t.Fatalf("drew %+v", n)

@@ -130,7 +130,7 @@ func refusals(t *testing.T, program string) {
 	if a, err := requestTo(t, n, http.MethodGet, two, "", ""); err != nil || a.Status != http.StatusBadRequest || string(a.Body) != `{"success":false,"msg":"`+string(errTwoTokens)+`"}` {
 		t.Errorf("two tokens: %v, %v, want 400 %s", a, err, errTwoTokens)
 	}
-	// The room behind it all is the program's own.
+	// The program's room is private.
 	for _, path := range []string{"/connect?kind=topics&room=sse", "/rooms/sse?kind=topics", "/rooms/sse/fetch/stats?kind=topics"} {
 		if a, err := requestTo(t, n, http.MethodGet, path, "", ""); err != nil || a.Status < 400 || a.Status >= 500 {
 			t.Errorf("%s: %v, %v, want 400 to 499", path, a, err)

@@ -15,7 +15,7 @@ func signIn(b *chromium.Browser, n *nodetest.Node, token string) *chromium.Tab {
 	return tab
 }
 
-// browser has people use the page, and a page of theirs use its client.
+// browser tests the page, and another page that uses its client.
 func browser(t *testing.T, program string) {
 	b := chromium.Start(t)
 	ownPage(t, b, program)
@@ -59,12 +59,12 @@ func people(t *testing.T, b *chromium.Browser, program string) {
 	eve := b.NewTab(n.URL("/"))
 	eve.Run(nil, `const real = window.fetch;
 		window.fetch = () => Promise.reject(new Error("no network"));
-		window.mend = () => { window.fetch = real; };`)
+		window.restoreFetch = () => { window.fetch = real; };`)
 	eve.Write("#token", tokenOf(t, "eve"))
 	eve.Click("#connect")
 	eve.UntilText("#status", "Not subscribed: no network")
 	untilStats(t, n, `{"totalClients":3,"totalTopics":2,"topics":{"events":2,"notifications":2}}`)
-	eve.Run(nil, `window.mend()`)
+	eve.Run(nil, `window.restoreFetch()`)
 	eve.UntilText("#status", "Connected as eve")
 	untilStats(t, n, `{"totalClients":3,"totalTopics":2,"topics":{"events":3,"notifications":3}}`)
 
@@ -82,8 +82,8 @@ func people(t *testing.T, b *chromium.Browser, program string) {
 	}
 }
 
-// ownPage has a page use SSEClient as its document shows it: given a token and
-// nothing else, it subscribes to two topics and hands over what comes.
+// ownPage uses SSEClient as its documentation shows. With only a token, it subscribes to two topics
+// and passes on their events.
 func ownPage(t *testing.T, b *chromium.Browser, program string) {
 	n := nodetest.Start(t, program)
 	tab := b.NewTab(n.URL("/"))

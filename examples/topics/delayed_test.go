@@ -59,7 +59,7 @@ func delayedAnswersLost(t *testing.T, program string) {
 				t.Errorf("subscribe while %s is killed: got %s, want 200", victim.Name, got)
 			}
 		}
-		c.WaitStable() // or it would come back before its death was noted, and the next one's be too much
+		c.WaitStable() // the cluster must notice this crash before the next one
 		victim.Run()
 		c.WaitStable()
 	}

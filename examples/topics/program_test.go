@@ -176,7 +176,7 @@ func many(t *testing.T, program string) {
 	for err := range failed {
 		t.Error(err)
 	}
-	create(t, n, "x") // at once: whoever was answered is there
+	create(t, n, "x") // at once, because an answered subscription is active
 	for _, s := range streams {
 		s.Wait(1, "newEvent")
 	}

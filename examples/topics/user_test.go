@@ -27,7 +27,7 @@ func sign(t *testing.T, secret, payload string) string {
 	return token
 }
 
-// tokenOf returns a token of a user's, good for ever.
+// tokenOf returns a token for a user. It never expires.
 func tokenOf(t *testing.T, user string) string {
 	t.Helper()
 	return sign(t, testSecret, fmt.Sprintf(`{"sub":%q}`, user))
@@ -42,7 +42,7 @@ func testUsers(t *testing.T) *users {
 	return u
 }
 
-func TestWhoseToken(t *testing.T) {
+func TestUserOfToken(t *testing.T) {
 	for payload, want := range map[string]user{
 		`{"sub":"ann"}`: {id: "ann"},
 		`{"id":"ann"}`:  {id: "ann"},
@@ -70,7 +70,7 @@ func TestWhoseToken(t *testing.T) {
 	}
 }
 
-func TestNobodysToken(t *testing.T) {
+func TestTokenWithoutValidUser(t *testing.T) {
 	good := tokenOf(t, "ann")
 	for name, token := range map[string]string{
 		"nobody":         sign(t, testSecret, `{}`),
@@ -102,9 +102,9 @@ func TestSecretsRefused(t *testing.T) {
 	}
 }
 
-// TestWhereTokensAre has each place hold a token, or several the same, and wants two
-// different ones to be refused.
-func TestWhereTokensAre(t *testing.T) {
+// TestTokenLocations sends a token in each place, and the same one in several places. Two different
+// tokens must be refused.
+func TestTokenLocations(t *testing.T) {
 	const basic = "Basic YTpi"
 	ann, bob := tokenOf(t, "ann"), tokenOf(t, "bob")
 	query := func(tokens ...string) url.Values { return url.Values{tokenParam: tokens} }

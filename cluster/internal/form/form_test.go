@@ -97,7 +97,7 @@ var errLost = errors.New("lost")
 func (n *node) reach(to form.Peer, ask func(*node)) error {
 	o := n.w.node(to.Member.Name)
 	if other := n.w.nodes[n.w.random.IntN(len(n.w.nodes))]; n.w.loss > 0 && other.up && !other.busy {
-		other.step() // others go on while one asks
+		other.step() // other nodes continue during a request
 	}
 	if !o.up || n.w.random.Float64() < n.w.loss {
 		return errLost
@@ -180,8 +180,8 @@ func TestWaitsForAll(t *testing.T) {
 	w.run("three nodes")
 }
 
-// TestRoomsComeFirst checks that nodes without rooms begin as learners if another node has rooms.
-func TestRoomsComeFirst(t *testing.T) {
+// TestEmptyNodesBeginAsLearners checks that nodes without rooms begin as learners if another node has rooms.
+func TestEmptyNodesBeginAsLearners(t *testing.T) {
 	for stored, want := range map[string]map[string]agree.State{
 		"":   {"a": agree.Full, "b": agree.Full, "c": agree.Full},
 		"b":  {"a": agree.Learner, "b": agree.Full, "c": agree.Learner},
@@ -234,8 +234,8 @@ func TestProposerGivesUpWhenMemberDies(t *testing.T) {
 	}
 }
 
-// TestBoundUntilReleased checks that a node keeps its accepted proposal while the proposer is away.
-func TestBoundUntilReleased(t *testing.T) {
+// TestProposalStaysUntilReleased checks that a node keeps its accepted proposal while the proposer is away.
+func TestProposalStaysUntilReleased(t *testing.T) {
 	w := newWorld(t, 1, 3, "a", "b", "c")
 	for _, n := range w.nodes {
 		n.start()
@@ -252,7 +252,7 @@ func TestBoundUntilReleased(t *testing.T) {
 		}
 	}
 	a.up = true
-	b.start() // its word outlives its process
+	b.start() // the accepted proposal survives a restart
 	w.run("after a is back and knows nothing of it")
 	if ids := w.clusters(); len(ids) != 1 || ids["x"] != 0 {
 		t.Fatalf("clusters %v", ids)
@@ -316,6 +316,6 @@ func TestNeverTwoClusters(t *testing.T) {
 		}
 	}
 	if formed < seeds/4 {
-		t.Errorf("only %d of %d formed in trouble: the schedules are too hard to say much", formed, seeds)
+		t.Errorf("only %d of %d formed during failures, too few for a useful test", formed, seeds)
 	}
 }

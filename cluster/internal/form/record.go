@@ -108,7 +108,7 @@ func (r *Record) Release(cluster string) (bool, error) {
 	return true, r.saveLocked(next)
 }
 
-// Join makes the node a member of the cluster, for ever. It reports false if the node belongs to
+// Join makes the node a member of the cluster, permanently. It reports false if the node belongs to
 // another cluster, or has accepted another proposal.
 func (r *Record) Join(cluster string) (bool, error) {
 	r.mu.Lock()

@@ -86,12 +86,12 @@ func TestConfirmNeedsTwoRefusalsInARow(t *testing.T) {
 	}
 }
 
-func TestConfirmGivesUpOnSilence(t *testing.T) {
+func TestConfirmTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := watch.Prober{Window: 50 * time.Millisecond, Dial: silence}
 		start := time.Now()
 		if p.Confirm(t.Context(), somewhere) {
-			t.Error("silence was taken for proof")
+			t.Error("a dial without an answer counts as a crash")
 		}
 		if took := time.Since(start); took != 50*time.Millisecond {
 			t.Errorf("took %v", took)
@@ -105,7 +105,7 @@ func TestConfirmEndsWithItsContext(t *testing.T) {
 		defer cancel()
 		start := time.Now()
 		if (watch.Prober{Dial: silence}).Confirm(ctx, somewhere) {
-			t.Error("silence was taken for proof")
+			t.Error("a dial without an answer counts as a crash")
 		}
 		if took := time.Since(start); took != 10*time.Millisecond {
 			t.Errorf("took %v", took)
@@ -113,7 +113,7 @@ func TestConfirmEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestConfirmTakesNoNames(t *testing.T) {
+func TestConfirmRefusesHostNames(t *testing.T) {
 	p := watch.Prober{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errRefused }}
 	for _, address := range []string{"localhost:80", "192.0.2.1", "192.0.2.1:http", ":80", ""} {
 		if p.Confirm(t.Context(), address) {

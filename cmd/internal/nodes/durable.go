@@ -113,8 +113,8 @@ func (c *Client) ReadDurable(ctx context.Context, path, offset string, mode Read
 // maxDurableEvent is the maximum size of an event of a durable stream.
 const maxDurableEvent = 16 << 20
 
-// readEvents reads an event stream to its end. An event data without the event control after it is
-// incomplete.
+// readEvents reads an event stream to its end. A "data" event is incomplete until a "control"
+// event follows it.
 func readEvents(body io.Reader, got func(Piece) error) error {
 	events := sse.NewDecoder(body, sse.Options{MaxEvent: maxDurableEvent})
 	var data []byte
@@ -144,7 +144,7 @@ func readEvents(body io.Reader, got func(Piece) error) error {
 	}
 }
 
-// timedReader starts its timer anew after each read.
+// timedReader restarts its timer after each read.
 type timedReader struct {
 	io.Reader
 	timer *time.Timer

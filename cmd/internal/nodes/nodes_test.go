@@ -90,7 +90,7 @@ func TestCheckStable(t *testing.T) {
 		return all
 	}
 	if err := nodes.CheckStable(rings(func(*actors.RingInfo) {})); err != nil {
-		t.Errorf("a settled cluster: %v", err)
+		t.Errorf("a stable cluster: %v", err)
 	}
 	for what, change := range map[string]func(*actors.RingInfo){
 		"another ring":      func(r *actors.RingInfo) { r.Version = 3 },
@@ -102,7 +102,7 @@ func TestCheckStable(t *testing.T) {
 		"to be handed over": func(r *actors.RingInfo) { r.Handover.Done = false },
 	} {
 		if nodes.CheckStable(rings(change)) == nil {
-			t.Errorf("%s: the cluster counts as settled", what)
+			t.Errorf("%s: the cluster counts as stable", what)
 		}
 	}
 }

@@ -70,7 +70,7 @@ type Gap struct {
 // ReadGap decodes a gap event and checks that its fields are consistent.
 func ReadGap(e sse.Event) (g Gap, from, to persistence.Position, err error) {
 	if e.Name != "gap" {
-		return g, from, to, fmt.Errorf("event %q %s is no gap", e.Name, e.Data)
+		return g, from, to, fmt.Errorf("event %q %s is not a gap", e.Name, e.Data)
 	}
 	if err = json.Unmarshal(e.Data, &g); err != nil {
 		return g, from, to, err
@@ -78,7 +78,7 @@ func ReadGap(e sse.Event) (g Gap, from, to persistence.Position, err error) {
 	from, err1 := persistence.ParsePosition(g.From)
 	to, err2 := persistence.ParsePosition(g.To)
 	if err = errors.Join(err1, err2); err == nil && (to.Seq < from.Seq || g.Lost != to.Seq-from.Seq+1) {
-		err = fmt.Errorf("gap %+v does not add up", g)
+		err = fmt.Errorf("the count of gap %+v does not match its ids", g)
 	}
 	return g, from, to, err
 }

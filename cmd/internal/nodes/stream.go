@@ -83,7 +83,7 @@ func (r *Reader) Header(name string) string {
 // Check returns an error if the answer is not an event stream.
 func (r *Reader) Check() error {
 	if fields := strings.Fields(r.Head[0]); len(fields) < 2 || fields[1] != "200" || !strings.HasPrefix(r.Header("Content-Type"), "text/event-stream") {
-		return fmt.Errorf("the answer is no event stream: %.300q", r.Head)
+		return fmt.Errorf("the answer is not an event stream: %.300q", r.Head)
 	}
 	return nil
 }

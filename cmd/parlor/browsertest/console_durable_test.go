@@ -60,7 +60,7 @@ func TestConsoleDurableStream(t *testing.T) {
 	send(s, http.MethodPut, "jobs/7", "text/plain", "one\n", false)
 	b.openStream("jobs/7")
 	b.untilData("one\n")
-	b.publishes(`{"two`) // which is no JSON, but text
+	b.publishes(`{"two`) // this is text, not JSON
 	b.untilData("one\n" + `{"two`)
 	b.UntilText("#streams", "chats/42jobs/7")
 	b.CheckLayout("console durable text")

@@ -132,7 +132,7 @@ func TestConsoleCountsConnections(t *testing.T) {
 	b.wantNoErrors()
 }
 
-func TestConsoleComesBack(t *testing.T) {
+func TestConsoleReconnects(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t)
 	b.untilState("open")

@@ -79,7 +79,7 @@ const producers = 2
 type stream struct {
 	path   string
 	finish chan struct{}  // closed when the producers have to finish
-	closed chan struct{}  // closed when the stream is
+	closed chan struct{}  // closed when the stream is closed
 	sent   [producers]int // how many messages each producer has appended
 	read   [3][]message   // what a reader of each mode has got
 }

@@ -29,7 +29,7 @@ type wake struct {
 }
 
 // TestSubscriptionsOutliveCrashes kills each node once while workers have work of two subscriptions. One of
-// the nodes owns the subscription, and one the stream. The workers can report all the same, and the next
+// the nodes owns the subscription, and one the stream. The workers can still report, and the next
 // append wakes them again.
 func TestSubscriptionsOutliveCrashes(t *testing.T) {
 	cluster := nodetest.StartCluster(t, parlor, 3, "serve")

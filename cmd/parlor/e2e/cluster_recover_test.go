@@ -13,7 +13,7 @@ import (
 
 // TestClusterRecovers loses so many nodes with their disks that the cluster can't continue. Then it
 // starts the cluster again from the remaining nodes. Their messages must keep their ids, and new
-// nodes must get copies.
+// nodes must get replicas.
 func TestClusterRecovers(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ size, left int }{{3, 1}, {5, 2}} {

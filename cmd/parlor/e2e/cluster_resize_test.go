@@ -58,7 +58,7 @@ func TestClusterResizes(t *testing.T) {
 	step("three: n2 is back with an empty disk")
 
 	n5.Kill()
-	step("two: n5 is lost for good")
+	step("two: n5 is lost permanently")
 	join([]*nodetest.Node{n6}, n1, n2)
 	step("three: n6 has taken its place")
 

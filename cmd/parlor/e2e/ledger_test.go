@@ -221,7 +221,7 @@ func retry(t *testing.T, s *nodetest.Node, book *ledger, sent []publication, his
 		case there && (!again.Duplicate || again.ID != id):
 			t.Errorf("%s again: got %s, duplicate %v, want a duplicate of %s", p.key, again.ID, again.Duplicate, id)
 		case !there && again.Duplicate && position(t, again.ID).Seq >= oldest.Seq:
-			t.Errorf("%s is not in the history, its retry was taken for a duplicate of %s", p.key, again.ID)
+			t.Errorf("%s is not in the history, its retry counts as a duplicate of %s", p.key, again.ID)
 		}
 		p.answer = again
 		book.answered(p)

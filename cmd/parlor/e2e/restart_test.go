@@ -93,9 +93,9 @@ func TestStopUnderLoad(t *testing.T) {
 	}
 }
 
-// TestSilentConnectionsDoNotHoldUp checks that idle connections do not delay the end of a server.
+// TestIdleConnectionsDoNotDelayStop checks that idle connections do not delay the end of a server.
 // Browsers and load balancers keep such connections open.
-func TestSilentConnectionsDoNotHoldUp(t *testing.T) {
+func TestIdleConnectionsDoNotDelayStop(t *testing.T) {
 	t.Parallel()
 	for name, said := range map[string]string{"nothing yet": "", "one request": request("/health")} {
 		t.Run(name, func(t *testing.T) {
@@ -144,9 +144,9 @@ func TestLogReaderIsGone(t *testing.T) {
 	st.Rest()
 }
 
-// TestNothingHappened restarts the server while a room has no messages. A client that reconnects
+// TestRestartWithEmptyRoom restarts the server while a room has no messages. A client that reconnects
 // must get a bookmark, which says that it has missed nothing.
-func TestNothingHappened(t *testing.T) {
+func TestRestartWithEmptyRoom(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*nodetest.Node){"kill": (*nodetest.Node).Kill, "stop": (*nodetest.Node).End} {
 		t.Run(name, func(t *testing.T) {

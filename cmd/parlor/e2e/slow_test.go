@@ -115,9 +115,9 @@ func batches(n int) func() bool {
 	return func() bool { n--; return n < 0 }
 }
 
-// TestStalledReaderIsCut checks that a reader which reads nothing is disconnected, and that other
+// TestStalledReaderIsDisconnected checks that a reader which reads nothing is disconnected, and that other
 // readers are not affected. When it reconnects, it must learn what it has missed.
-func TestStalledReaderIsCut(t *testing.T) {
+func TestStalledReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T, ...string) *nodetest.Node{"plain": start, "TLS": startTLS} {
 		t.Run(name, func(t *testing.T) {
@@ -193,9 +193,9 @@ func TestSlowReaderSkips(t *testing.T) {
 	}
 }
 
-// TestSilentReaderIsCut checks that a reader is disconnected if it reads nothing for ten seconds,
+// TestSilentReaderIsDisconnected checks that a reader is disconnected if it reads nothing for ten seconds,
 // even if it is not far behind.
-func TestSilentReaderIsCut(t *testing.T) {
+func TestSilentReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	watchers := watch(s, 1)

@@ -91,9 +91,9 @@ func TestOneStreamPerUser(t *testing.T) {
 	publishToAll()
 }
 
-// TestUserComesAtOnce opens streams of one user at all nodes at the same time, and checks that only
+// TestUserConnectsConcurrently opens streams of one user at all nodes at the same time, and checks that only
 // one of them stays open.
-func TestUserComesAtOnce(t *testing.T) {
+func TestUserConnectsConcurrently(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
 	c := is.startCluster(3, "--one-stream-per-user")

@@ -14,11 +14,11 @@ import (
 type Browser struct {
 	t       *testing.T
 	session webdriver
-	home    string // handle of the window that it began with, which stays
+	home    string // handle of the first window, which stays open
 	current string // handle of the window that gets commands
 }
 
-// Start starts a browser, and skips the test where there is none.
+// Start starts a browser, and skips the test if none is installed.
 func Start(t *testing.T) *Browser {
 	t.Helper()
 	chromium := proctest.LookPath(t, "chromium", "chromium")
@@ -52,7 +52,7 @@ func startDriver(t *testing.T, path, dir string) string {
 	for {
 		cmd := proctest.Command(t, path, "--port=0")
 		cmd.Env = append(cmd.Env, "TMPDIR="+dir, "XDG_CONFIG_HOME="+dir, "XDG_CACHE_HOME="+dir)
-		cmd.WaitDelay = time.Second // a child of its own may hold its output open
+		cmd.WaitDelay = time.Second // its child processes may keep its output open
 		// The driver chooses a port that is free for IPv6. If it is taken for IPv4, the driver ends.
 		port := proctest.Start(t, cmd).WaitForOutput(`started successfully on port (\d+)|IPv4 port not available`)
 		if port != "" {
@@ -62,7 +62,7 @@ func startDriver(t *testing.T, path, dir string) string {
 }
 
 // newProfile makes a directory for a browser. The browser's last children may
-// still be writing to it when it ends, which t.TempDir would take for a failure.
+// still be writing to it when it ends, and then t.TempDir would fail the test.
 func newProfile(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "parlor-profile-")

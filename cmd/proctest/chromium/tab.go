@@ -41,7 +41,7 @@ func (p *Tab) Close() {
 }
 
 // Freeze stops the page's scripts, as browsers do with pages that nobody looks at.
-// Until Thaw, nothing else may be asked of the window.
+// Until Thaw, the window must not get other commands.
 func (p *Tab) Freeze() {
 	p.t.Helper()
 	p.cdp("Page.setWebLifecycleState", object{"state": "frozen"}, nil)
@@ -59,7 +59,7 @@ func (p *Tab) Click(css string) {
 	p.do(http.MethodPost, p.find(css)+"/click", nil, nil)
 }
 
-// Write types text into a field, in place of what it holds. It pastes a long text, such as a
+// Write types text into a field, and replaces its content. It pastes a long text, such as a
 // token, because each key takes several milliseconds.
 func (p *Tab) Write(css, text string) {
 	p.t.Helper()
@@ -90,7 +90,7 @@ func (p *Tab) Run(out any, script string, args ...any) {
 	p.do(http.MethodPost, "/execute/sync", object{"script": script, "args": args}, out)
 }
 
-// Until waits until a JavaScript expression holds in the page.
+// Until waits until a JavaScript expression is true in the page.
 func (p *Tab) Until(expr string, args ...any) {
 	p.t.Helper()
 	script := "return {holds: Boolean(" + expr + "), text: document.body?.innerText.slice(0, 2000).toWellFormed()};"

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// watchScript notes in window.trouble what a page must never do. It runs before
+// watchScript records dialogs, policy violations and errors in window.trouble. It runs before
 // the page's own scripts.
 const watchScript = `
 window.trouble = [];
@@ -30,8 +30,8 @@ func (p *Tab) WantNoPageErrors(allowed ...string) {
 	}
 }
 
-func expected(complaint string, allowed []string) bool {
-	return slices.ContainsFunc(allowed, func(part string) bool { return strings.Contains(complaint, part) })
+func expected(problem string, allowed []string) bool {
+	return slices.ContainsFunc(allowed, func(part string) bool { return strings.Contains(problem, part) })
 }
 
 // WantNoConsoleErrors fails the test if any window has written a problem to the browser's console since the last

@@ -11,7 +11,7 @@ import (
 
 type object = map[string]any
 
-// elementKey marks a reference to an element, as the protocol has it.
+// elementKey is the JSON key for a reference to an element, as WebDriver defines it.
 const elementKey = "element-6066-11e4-a52e-4f735466cecf"
 
 // webdriver is a client of the WebDriver protocol: JSON over HTTP.
@@ -55,7 +55,7 @@ func (w webdriver) call(method, path string, in, out any) error {
 	return json.Unmarshal(answer.Value, out)
 }
 
-// reason returns what the driver says went wrong, without its stack.
+// reason returns the driver's error message, without the stack trace.
 func reason(value json.RawMessage) string {
 	var failure struct{ Error, Message string }
 	if json.Unmarshal(value, &failure) != nil || failure.Error == "" {

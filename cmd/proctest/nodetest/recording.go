@@ -34,7 +34,7 @@ func (n *Node) Record(path string, headers ...string) *Recording {
 	return r
 }
 
-// Close ends the stream from the client'r side. It may be called again.
+// Close ends the stream from the client's side. It may be called again.
 func (r *Recording) Close() {
 	r.stream.Close()
 	<-r.done
@@ -74,13 +74,13 @@ func (r *Recording) Events(names ...string) []sse.Event {
 	})
 }
 
-// Wait waits until so many events, or more, have come under these names, and
+// Wait waits until at least count events with these names have arrived, and
 // returns them all. The stream has to stay open meanwhile.
 func (r *Recording) Wait(count int, names ...string) []sse.Event {
 	r.stream.T.Helper()
 	var found []sse.Event
 	wait.Eventually(r.stream.T, fmt.Sprintf("%d of %q on %s", count, names, r.stream.name), func() error {
-		open := r.Open() // asked first, for what came before the end counts
+		open := r.Open() // before Events, so that events just before the end count
 		if found = r.Events(names...); len(found) >= count {
 			return nil
 		}

@@ -33,8 +33,8 @@ func NewFlagSet(name, synopsis, about string) *FlagSet {
 }
 
 // Parse sets the flags in args and returns the other arguments, from least to most of them. For
-// --help it prints the help to w and returns flag.ErrHelp. Mistakes are a UsageError. All arguments
-// after "--" are no flags, and neither is "-".
+// --help it prints the help to w and returns flag.ErrHelp. Mistakes are a UsageError. The argument "-"
+// and all arguments after "--" are not flags.
 func (fs *FlagSet) Parse(args []string, least, most int, w io.Writer) ([]string, error) {
 	var rest []string
 	for len(args) > 0 {

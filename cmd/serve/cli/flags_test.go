@@ -19,7 +19,7 @@ func TestParse(t *testing.T) {
 		t.Errorf("on %v, error %v", *on, err)
 	}
 	if _, err := fs.Parse([]string{"--on=perhaps"}, 0, 9, nil); err == nil {
-		t.Error("a switch takes any value")
+		t.Error("a boolean flag accepts any value")
 	}
 }
 

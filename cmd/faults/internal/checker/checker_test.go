@@ -162,7 +162,7 @@ func TestBadHistories(t *testing.T) {
 			e.Closes = append(e.Closes, history.Close{Conn: 5, Time: 95 * second, By: history.ByBreak})
 		}, []string{i12}},
 		{"a stream without the newest", func(e edit) { e.dropFrame(1, "9-9") }, []string{i12}},
-		{"refused for ever", func(e edit) {
+		{"refused permanently", func(e edit) {
 			e.Opens = append(e.Opens, history.Open{Conn: 9, Subscriber: 1, Node: "n1", Rooms: []string{"a"}, Status: 503, Call: 2, Time: 3})
 		}, []string{i12}},
 		{"a run without an end", func(e edit) { e.Phases = e.Phases[:1] }, []string{i12}},

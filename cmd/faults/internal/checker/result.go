@@ -100,7 +100,7 @@ type Counts struct {
 	Unknown       int `json:"unknown"` // messages whose publisher never learned the result
 	Skipped       int `json:"skipped"` // messages that should have been published but were not tried
 	Retries       int `json:"retries"`
-	Lost          int `json:"lost"`  // acknowledged messages that are lost
+	Lost          int `json:"lost"`  // acknowledged messages and appends that are lost
 	Stale         int `json:"stale"` // messages that were acknowledged under an old epoch
 	Streams       int `json:"streams"`
 	Delivered     int `json:"delivered"` // messages that streams received

@@ -140,7 +140,7 @@ func (c *checker) checkFrame(s *stream, f *history.Frame) {
 		c.checkGap(r, f)
 	case history.Reset:
 		c.result.Counts.Resets++
-		c.report(I7, f.Room, f.Time, "stream %d was reset (%s) though it resumed from %q, which was an id of this room",
+		c.report(I7, f.Room, f.Time, "stream %d was reset (%s) although it resumed from %q, which was an id of this room",
 			f.Conn, f.Reason, s.open.Sent)
 		*r = reader{reset: true}
 	}

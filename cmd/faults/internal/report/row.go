@@ -43,7 +43,7 @@ type Row struct {
 	MidStreamGaps int `json:"midStreamGaps"`
 }
 
-// Distribution is a distribution, in seconds.
+// Distribution has the median, the 99th percentile and the maximum of some times, in seconds.
 type Distribution struct {
 	P50 float64 `json:"p50"`
 	P99 float64 `json:"p99"`

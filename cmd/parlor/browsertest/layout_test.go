@@ -7,9 +7,9 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// TestConsoleLooks shows long names, long words and many rows in the console. Run it with
+// TestConsoleLayout shows long names, long words and many rows in the console. Run it with
 // -artifacts to get the screenshots.
-func TestConsoleLooks(t *testing.T) {
+func TestConsoleLayout(t *testing.T) {
 	t.Parallel()
 	s, b := openConsole(t, "--update", "500ms")
 	b.CheckLayout("console fresh")
@@ -48,7 +48,7 @@ func TestConsoleLooks(t *testing.T) {
 	b.CheckLayout("console gap")
 }
 
-func TestChatLooks(t *testing.T) {
+func TestChatLayout(t *testing.T) {
 	t.Parallel()
 	b := newBrowser(t)
 	s := startServer(t)
