@@ -22,7 +22,7 @@ type replica struct {
 	mu sync.Mutex
 	// Guarded by mu.
 	core      *replication.Core   // nil while it is being read from disk
-	queue     []replication.Input // inputs that came while the core was read
+	queue     []replication.Input // messages that came while the core was read
 	steps     []replication.Input // inputs of the present step; empty between steps
 	to        []string            // nodes that get the next message; empty between steps
 	owner     *Ownership          // nil while no code at this node owns the room or wants to
@@ -144,12 +144,13 @@ func (r *replica) countMemory() {
 	r.memory = memory
 }
 
-// input gives the core an input. If the core is still being read from disk, the input waits.
+// input gives the core an input. If the core is still being read from disk, messages wait.
 func (r *replica) input(in replication.Input) {
-	switch {
+	switch _, isMessage := in.(replication.Receive); {
 	case r.deleted != nil: // dropped, because an answer would be wrong once the replica is deleted
 	case r.core != nil:
 		r.step(in)
+	case !isMessage: // Acquire or Release; load sees from r.owner which was the last
 	case len(r.queue) < maxQueued:
 		r.queue = append(r.queue, in)
 	default:
@@ -251,7 +252,7 @@ func (r *replica) Committed(n int, err error) {
 
 const (
 	maxLoads  = 16  // cores that may be read from disk at the same time
-	maxQueued = 256 // inputs that may wait while a room's core is read from disk
+	maxQueued = 256 // messages that may wait while a room's core is read from disk
 )
 
 // load reads the replica from disk, and gives its core the inputs that came in the meantime.
@@ -296,6 +297,9 @@ func (r *replica) load() {
 	r.queue = nil
 	for _, in := range queue {
 		r.step(in)
+	}
+	if r.owner != nil {
+		r.step(replication.Acquire{Now: now()})
 	}
 	r.loadEnded()
 }

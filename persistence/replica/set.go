@@ -89,7 +89,7 @@ func (c Config) Validate() error {
 var ErrInUse = errors.New("replica of room is in use")
 
 // Set holds the replicas that are in use at this node. Any goroutine may call its methods. Only
-// Close waits for the disk, and none waits for the network.
+// Store and Close wait for the disk, and none waits for the network.
 type Set struct {
 	// Static after construction.
 	cfg     Config

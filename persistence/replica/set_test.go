@@ -193,3 +193,32 @@ func TestStore(t *testing.T) {
 		t.Errorf("the copy has turn %d and %d messages, %v; want turn %d and %d messages", got.Turn, len(got.History), err, has.Turn, len(has.History))
 	}
 }
+
+// slowStore is a store whose Load waits until proceed is closed.
+type slowStore struct {
+	persistence.Store
+	proceed chan struct{}
+}
+
+func (s slowStore) Load(room persistence.RoomKey) (*persistence.State, error) {
+	<-s.proceed
+	return s.Store.Load(room)
+}
+
+// TestAcquireDuringALongLoad asks for a room after more messages have come than may wait for the disk.
+func TestAcquireDuringALongLoad(t *testing.T) {
+	g := newTestCluster(t, "a", "b", "c")
+	store := slowStore{g.nodes["a"].store, make(chan struct{})}
+	g.stop("a")
+	a := g.start("a", store)
+	for range 1000 {
+		a.Receive("b", lobby, replication.Ack{})
+	}
+	o := &owner{t: t, events: make(chan any, 16)}
+	a.Acquire(lobby, o)
+	close(store.proceed)
+	e := o.next()
+	if _, ok := e.(replication.Owned); !ok {
+		t.Errorf("the owner got %v, want Owned", e)
+	}
+}
