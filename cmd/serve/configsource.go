@@ -35,11 +35,15 @@ func flagLayer(p Program, table []setting, args []string, stdout io.Writer) (lay
 	if err != nil {
 		return nil, err
 	}
+	var check bool
 	if fs.Lookup(checkKey) == nil { // otherwise the program has a flag with this name
-		fs.BoolFunc(checkKey, checkHelp, func(string) error { l[checkKey] = input{}; return nil })
+		fs.BoolVar(&check, checkKey, false, checkHelp)
 	}
 	fs.Hint = suggest
 	rest, err := fs.Parse(args, 0, len(args), io.Discard)
+	if check {
+		l[checkKey] = input{}
+	}
 	if errors.Is(err, flag.ErrHelp) {
 		printHelp(stdout, fs, own, table)
 	}

@@ -113,6 +113,15 @@ func TestCheckPrintsAConfiguration(t *testing.T) {
 	}
 }
 
+func TestCheckCanBeTurnedOff(t *testing.T) {
+	if _, err := load(t, []string{"--check=false"}, nil); err != nil {
+		t.Errorf("--check=false: %v, want a configuration to start with", err)
+	}
+	if _, err := load(t, []string{"--check=maybe"}, nil); err == nil || !strings.Contains(err.Error(), "true or false") {
+		t.Errorf("--check=maybe: %v, want a refusal", err)
+	}
+}
+
 // TestEnvironmentAsWritten reads variables in the form that docker run --env-file passes on.
 func TestEnvironmentAsWritten(t *testing.T) {
 	cfg, err := load(t, nil, []string{`PARLOR_DATA="/srv/rooms"` + "\r", `PARLOR_HOST=""`, "parlor_idle=1d", "PARLOR-HISTORY=7 # more"})
