@@ -93,17 +93,12 @@ func (r *run) failSync(ctx context.Context) (effect, error) {
 	}}, err
 }
 
-// minHang is how long a disk hangs at least, even in a short run. A node ends after 20 s of that.
-const minHang = 30 * time.Second
-
 // hangDisk blocks all writes to the disk. The node must end by itself, but it can do so only when the
 // disk answers again: Linux does not end a process that waits for its disk.
 func (r *run) hangDisk(ctx context.Context) (effect, error) {
 	n := r.diskNode()
 	fsfreeze := func(flag string) error { return nodes.Run(context.Background(), []string{"fsfreeze", flag, n.Data}) }
-	began := time.Now()
 	return effect{nodes: names(n), note: n.Name, undo: func() error {
-		_ = nodes.Pause(ctx, minHang-time.Since(began)) // an interrupted run unfreezes at once
 		if err := fsfreeze("--unfreeze"); err != nil {
 			return err
 		}

@@ -95,6 +95,10 @@ var faults = []fault{
 		"the Kafka broker stops and starts repeatedly while an owner is killed"},
 }
 
+// neverShortened are the faults that take their whole time even with -short. An isolated node may
+// take 15 s to close its streams, and a node ends only after its disk has hung for 20 s.
+var neverShortened = []string{"owner-cut", "disk-hangs"}
+
 // ciFaults are tested for each change. Together they take a few minutes.
 var ciFaults = []string{"quiet", "kill-owner", "kill-all", "zombie", "owner-cut", "torn-wal", "empty-disk", "rolling-restart", "broker-away"}
 

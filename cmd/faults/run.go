@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
@@ -172,6 +173,9 @@ func (r *run) causeFault(ctx context.Context) error {
 		return fmt.Errorf("inject %s: %w", r.fault.name, err)
 	}
 	entry := history.Fault{Name: r.fault.name, Start: r.recorder.Now(), Nodes: e.nodes, Isolated: e.isolated, Note: e.note}
+	if slices.Contains(neverShortened, r.fault.name) {
+		divisor = 1
+	}
 	err = nodes.Pause(ctx, cmp.Or(r.duration, r.fault.duration/divisor))
 	entry.End = r.recorder.Now()
 	r.recorder.Record(entry)
