@@ -46,6 +46,7 @@ type Cluster struct {
 	readiness readiness
 	leaving   atomic.Bool
 	trouble   atomic.Pointer[string] // why this node can't own rooms at the moment; may be nil
+	updating  sync.Mutex             // locked by updateMeta, so that older metadata never replaces newer
 	closing   sync.Once
 	closed    error // the result of Close
 }

@@ -98,6 +98,8 @@ func (c *Cluster) meta() gossip.Meta {
 
 // updateMeta sends changed metadata to the other nodes.
 func (c *Cluster) updateMeta() {
+	c.updating.Lock()
+	defer c.updating.Unlock()
 	if err := c.gossip.SetMeta(c.meta()); err != nil && c.ctx.Err() == nil {
 		c.log.Error("can't send this node's metadata to the others", "error", err)
 	}

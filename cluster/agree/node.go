@@ -67,7 +67,7 @@ type Node struct {
 	leaders       chan raft.Observation // has capacity 1
 
 	// asking is locked for reading during each request to Raft. When Raft shuts down, it drops
-	// requests in its channels, and their callers would wait for ever.
+	// requests in its channels, and their callers would wait forever.
 	asking sync.RWMutex
 	ended  bool // guarded by asking
 

@@ -69,7 +69,7 @@ func tolerated(replicas int) int {
 }
 
 // markLost marks removed members as lost after a long absence, so that older rings do not wait for them
-// for ever.
+// forever.
 func markLost(d Document, o Observation, r Rules) (Document, Change) {
 	return setLost(d, true, ReasonLost, func(m Member) bool {
 		_, member := d.Last().Member(m.Name)

@@ -171,7 +171,7 @@ func (g *Gossip) Leave(timeout time.Duration) error {
 	g.mu.Lock()
 	g.self.left = true
 	g.mu.Unlock()
-	half := max(timeout/2, time.Millisecond) // with 0, memberlist would wait for ever
+	half := max(timeout/2, time.Millisecond) // with 0, memberlist would wait forever
 	if err := g.list.UpdateNode(half); err != nil {
 		g.cfg.Logger.Debug("could not confirm that the others know that this node leaves", "err", err)
 	}

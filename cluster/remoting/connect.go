@@ -118,7 +118,7 @@ func (r *Remote) listen() {
 		}
 		select {
 		case handshakes <- struct{}{}:
-			r.run(func() { r.serve(conn, func() { <-handshakes }) })
+			r.running.Go(func() { r.serve(conn, func() { <-handshakes }) }) // also during Close, to close conn
 		default:
 			r.metrics.refuse(refusedTooMany)
 			_ = conn.Close()

@@ -86,7 +86,13 @@ func Open(cfg Config, services map[string]Service) (*Remote, error) {
 }
 
 // Serve starts to serve other nodes.
-func (r *Remote) Serve() { r.run(r.listen) }
+func (r *Remote) Serve() {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	if !r.closed {
+		r.running.Go(r.listen)
+	}
+}
 
 // advertised returns the address at which other nodes reach the listener.
 func advertised(cfg *Config, listening net.Addr) string {
@@ -183,15 +189,6 @@ func (r *Remote) Reset(node string) {
 				s.End(errNoAnswer)
 			}
 		}
-	}
-}
-
-// run runs f in a goroutine for which Close waits. After Close it does nothing.
-func (r *Remote) run(f func()) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	if !r.closed {
-		r.running.Go(f)
 	}
 }
 
