@@ -17,7 +17,7 @@ type Sink interface {
 	// It must not block. It may be called from any goroutine, and for many rooms at once.
 	//
 	// It calls done once, from any goroutine, but not before Deliver has returned: with nil when
-	// the sink has stored all of the messages for good, and otherwise with an error. Then they are
+	// the sink has stored all of the messages durably, and otherwise with an error. Then they are
 	// delivered again later. ErrSinkBusy means that Deliver has not tried.
 	Deliver(room persistence.RoomKey, messages []persistence.Record, done func(error))
 }

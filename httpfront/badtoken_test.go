@@ -38,7 +38,7 @@ func forged(s *signer) []badToken {
 		{"kid of a query", s.forge(`{"alg":"HS256","kid":"' OR 1=1 --"}`, secret, all), "token_key_unknown"},
 		{"expired", s.token(with("exp", time.Now().Add(-time.Hour).Unix())), "token_expired"},
 		{"not yet", s.token(with("nbf", time.Now().Add(time.Hour).Unix())), "token_not_yet_valid"},
-		{"for ever", s.token(with("exp", nil)), "token_no_expiry"},
+		{"forever", s.token(with("exp", nil)), "token_no_expiry"},
 		{"exp of text", s.token(with("exp", "tomorrow")), "token_claims"},
 		{"another issuer", s.token(with("iss", "somebody")), "token_issuer"},
 		{"another audience", s.token(with("aud", "others")), "token_audience"},

@@ -63,8 +63,7 @@ func (s *Server) unreadable(ctx *fasthttp.RequestCtx, err error) {
 	}
 }
 
-// refusalOfParser returns the answer to a request that fasthttp could not read. The texts of such
-// errors contain bytes of the request, so they are neither sent nor logged.
+// refusalOfParser returns the answer to a request that fasthttp could not read.
 func (s *Server) refusalOfParser(h *fasthttp.RequestHeader, err error) refusal {
 	var small *fasthttp.ErrSmallBuffer
 	var network net.Error

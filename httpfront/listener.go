@@ -38,7 +38,7 @@ func Listen(ctx context.Context, network, addr string) (net.Listener, error) {
 	return ln, nil
 }
 
-// listener accepts connections for fasthttp, which stops for good at the first error. It does not
+// listener accepts connections for fasthttp, which stops serving at the first error. It does not
 // wrap the connections, so that a hijacker gets the original one.
 type listener struct {
 	net.Listener // also closed by Close

@@ -165,8 +165,7 @@ func appendString(dst []byte, s string) []byte {
 	return dst
 }
 
-// parseBody checks that a body is a JSON object and copies it. No other function copies a body out
-// of fasthttp's buffer.
+// parseBody checks that a body is a JSON object, and copies it out of fasthttp's buffer.
 func parseBody(src []byte) (body []byte, stamped bool, err error) {
 	body, stamped, err = object.Parse(src)
 	var why object.Malformed

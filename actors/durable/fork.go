@@ -69,7 +69,7 @@ func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w htt
 }
 
 // A room that asks another one to be its source records that first. If it ends before the answer comes,
-// an alarm releases the other room, which would otherwise keep its data for this stream for ever.
+// an alarm releases the other room, which would otherwise keep its data for this stream forever.
 
 // forkTimeout is how long a room may wait for the answer.
 const forkTimeout = time.Minute

@@ -122,7 +122,7 @@ func TestTooFast(t *testing.T) {
 }
 
 // TestInterruptedFork crashes the node while a fork is being created: the source has noted the fork,
-// and the fork has not got the answer. The source must not keep its data for ever.
+// and the fork has not got the answer. The source must not keep its data forever.
 func TestInterruptedFork(t *testing.T) {
 	g := new(gate)
 	actorstest.Run(t, func(t *testing.T, an *actorstest.Node) {

@@ -35,7 +35,7 @@ func parseOffset(text string) (o Offset, ok bool) {
 }
 
 // Cursors number intervals of time. Clients repeat them in their URLs, so that caches do not answer
-// with something old for ever.
+// with something old forever.
 const cursorInterval = 20 * time.Second
 
 var cursorEpoch = time.Date(2024, 10, 9, 0, 0, 0, 0, time.UTC)

@@ -174,7 +174,7 @@ type ConsumerConfig struct {
 func (c ConsumerConfig) Validate() error {
 	errs := []error{c.Config.Validate(), checkTopic("Topic", c.Topic)}
 	if c.Produced != "" && c.Produced == c.Topic {
-		errs = append(errs, errors.New("kafka: the consumer must not read the topic that the producer writes: messages would loop for ever"))
+		errs = append(errs, errors.New("kafka: the consumer must not read the topic that the producer writes: messages would loop forever"))
 	}
 	if c.Publish == nil {
 		errs = append(errs, errors.New("kafka: Publish is required"))

@@ -55,7 +55,7 @@ func TestTopicsValidate(t *testing.T) {
 		}
 	}
 	for wantError, c := range map[string]kafka.ConsumerConfig{
-		"loop for ever":           {Config: cfg, Topic: "x", Produced: "x", Publish: publish},
+		"loop forever":            {Config: cfg, Topic: "x", Produced: "x", Publish: publish},
 		"Publish is required":     {Config: cfg, Topic: "x"},
 		"PublishTimeout must not": {Config: cfg, Topic: "x", Publish: publish, PublishTimeout: -1},
 	} {

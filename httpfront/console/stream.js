@@ -54,7 +54,7 @@ class Stream {
     this.#follow(this.#abort.signal);
   }
 
-  // follow reconnects until the stream is aborted or refused for good.
+  // follow reconnects until the stream is aborted or refused permanently.
   async #follow(signal) {
     let retry = 3000;
     let failures = 0;

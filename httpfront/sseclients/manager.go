@@ -17,7 +17,7 @@ const closeWait = time.Second
 //
 // If several streams have the same key, the newest one that is open gets the events. The others
 // stay open without events. Otherwise two pages with the same key would end each other's streams
-// for ever.
+// forever.
 type Manager struct {
 	// Static after construction.
 	cfg     Config

@@ -195,7 +195,7 @@ func (s *Store) begin(end closeState) error {
 }
 
 // flushTimeout limits how long Open and Close wait until tables are written. Without it, they would
-// wait for ever if the disk is full.
+// wait forever if the disk is full.
 const flushTimeout = time.Minute
 
 // flush writes the memtables to disk.

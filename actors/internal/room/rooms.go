@@ -216,7 +216,7 @@ func (rs *Rooms) enqueue(r *Awake, m message) {
 
 // isRequest reports whether a full mailbox refuses the message. Messages from hubs are never
 // refused. Their number is limited by the number and the pace of the hubs, and if the end of a
-// stream got lost, the stream would count for ever.
+// stream got lost, the stream would count forever.
 func (m message) isRequest() bool {
 	_, ok := m.what.(*rpc.Request)
 	return ok
