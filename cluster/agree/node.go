@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // Config configures a Node.
@@ -111,7 +109,8 @@ func (n *Node) start(cfg Config) error {
 		MsgpackUseNewTimeFormat: true,
 	})
 	c := n.config(cfg)
-	n.raft, err = raft.NewRaft(c, n.fsm, n.store, n.store, snapshots, pacedTransport{n.transport, c.HeartbeatTimeout / 3})
+	paced := &pacedTransport{NetworkTransport: n.transport, interval: c.HeartbeatTimeout / 3}
+	n.raft, err = raft.NewRaft(c, n.fsm, n.store, n.store, snapshots, paced)
 	if err != nil {
 		return errors.Join(err, n.transport.Close())
 	}
@@ -121,21 +120,6 @@ func (n *Node) start(cfg Config) error {
 		return ok
 	}))
 	return nil
-}
-
-// pacedTransport holds back each heartbeat until the next tick. Raft would send about seven of them
-// in each timeout, at random moments, and each one would wake two idle nodes.
-type pacedTransport struct {
-	*raft.NetworkTransport
-	interval time.Duration
-}
-
-// AppendEntries implements raft.Transport.
-func (t pacedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, m *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
-	if heartbeat := m.PrevLogEntry == 0 && len(m.Entries) == 0 && m.LeaderCommitIndex == 0; heartbeat {
-		<-tick.Next(t.interval)
-	}
-	return t.NetworkTransport.AppendEntries(id, to, m, answer)
 }
 
 func (n *Node) config(cfg Config) *raft.Config {
