@@ -68,7 +68,11 @@ func (r *Remote) dial(ctx context.Context, node string) (net.Conn, error) {
 		return nil, fmt.Errorf("the address of node %q is unknown", node)
 	}
 	d := net.Dialer{Timeout: r.cfg.DialTimeout, KeepAliveConfig: keepAlive}
-	return d.DialContext(ctx, "tcp", address)
+	conn, err := d.DialContext(ctx, "tcp", address)
+	if err == nil {
+		limitStalls(conn)
+	}
+	return conn, err
 }
 
 // greet secures a connection, and says which node and service it is for. It closes the connection
@@ -129,6 +133,7 @@ func (r *Remote) listen() {
 // serve answers the greeting of a connection, and runs its stream.
 func (r *Remote) serve(conn net.Conn, handshakeDone func()) {
 	defer conn.Close()
+	limitStalls(conn)
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
