@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
@@ -122,6 +123,21 @@ func (r *run) pick(from []*node) *node { return from[r.rand.IntN(len(from))] }
 // records a failure.
 func (r *run) awaitCluster(ctx context.Context, when string) bool {
 	return r.await(ctx, clusterTimeout, "the cluster is complete "+when, func() error { return r.observer.CheckCluster(ctx) })
+}
+
+// checkReplicas returns an error if a node owns a room with a replica that is behind.
+func (r *run) checkReplicas(ctx context.Context) error {
+	return nodes.All(r.nodes, func(n *node) error {
+		admin := nodes.Client{URL: "http://" + n.Admin, HTTP: n.HTTP}
+		a, err := admin.Ask(ctx, http.MethodGet, "/metrics", "", "")
+		if _, rooms, found := strings.Cut(string(a.Body), "\nparlor_replica_rooms_behind "); found && !strings.HasPrefix(rooms, "0\n") {
+			return fmt.Errorf("rooms of %s are behind", n.Name)
+		}
+		if nodes.Unsent(err) { // it has left the cluster
+			return nil
+		}
+		return err
+	})
 }
 
 // stop asks a node to stop, and waits until it has ended with exit code 0.

@@ -22,8 +22,7 @@ import (
 
 const (
 	// warmUp is how long clients work before the fault, and coolDown how long they work after the
-	// cluster has recovered. -short does not shorten coolDown: after lost packets, TCP waits up to
-	// some seconds before it sends to the last replica again.
+	// cluster has recovered.
 	warmUp   = 3 * time.Second
 	coolDown = 5 * time.Second
 
@@ -158,6 +157,7 @@ func (r *run) runClients(ctx context.Context) error {
 		r.await(ctx, brokerTimeout, "the broker has everything", func() error { return r.broker.CheckReceived(newest) })
 	}
 	r.awaitCluster(ctx, "at the end")
+	r.await(ctx, catchUpTimeout, "all replicas have everything", func() error { return r.checkReplicas(ctx) })
 	r.recorder.Phase(history.Ended)
 	return context.Cause(ctx)
 }

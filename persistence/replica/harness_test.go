@@ -10,6 +10,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replica"
 	"github.com/parlor-sse/parlor/persistence/replication"
@@ -36,6 +38,7 @@ type member struct {
 	name      string
 	store     persistence.Store
 	committer *persistence.Committer
+	metrics   *prometheus.Registry
 	inbox     chan envelope
 	done      chan struct{}
 }
@@ -91,11 +94,13 @@ func (g *testCluster) start(name string, store persistence.Store) *member {
 			g.send(name, to, room, m)
 		}
 	}
+	metrics := prometheus.NewRegistry()
+	cfg.Registerer = metrics
 	set, err := replica.Open(cfg)
 	if err != nil {
 		g.t.Fatal(err)
 	}
-	m := &member{Set: set, name: name, store: store, committer: committer, inbox: make(chan envelope, 4096), done: make(chan struct{})}
+	m := &member{Set: set, name: name, store: store, committer: committer, metrics: metrics, inbox: make(chan envelope, 4096), done: make(chan struct{})}
 	g.mu.Lock()
 	g.nodes[name] = m
 	g.mu.Unlock()

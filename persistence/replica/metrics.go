@@ -35,8 +35,19 @@ func newMetrics(reg prometheus.Registerer, s *Set) (*metrics, error) {
 			prometheus.ExponentialBuckets(0.00025, 2, 16)),
 	}
 	set.Gauge("awake", "Replicas in memory.", func() float64 { return float64(s.count()) })
+	set.Gauge("rooms_behind", "Rooms of this node that have a replica which lacks the newest turns.", s.countBehind)
 	set.Gauge("memory_bytes", "Memory that rooms use.", func() float64 { return float64(s.cfg.Budget.Used()) })
 	return m, set.Register(reg)
+}
+
+// countBehind counts the rooms that this node owns, and that not all members have completely.
+func (s *Set) countBehind() (rooms float64) {
+	s.each(func(r *replica) {
+		if r.owner != nil && r.core != nil && !r.core.CaughtUp() {
+			rooms++
+		}
+	})
+	return rooms
 }
 
 // refuse counts a message that this node refuses.

@@ -222,3 +222,24 @@ func TestAcquireDuringALongLoad(t *testing.T) {
 		t.Errorf("the owner got %v, want Owned", e)
 	}
 }
+
+func TestRoomsBehindAreCounted(t *testing.T) {
+	g := newTestCluster(t, "a", "b", "c")
+	behind := func() float64 {
+		families, _ := g.nodes["a"].metrics.Gather()
+		for _, f := range families {
+			if f.GetName() == "parlor_replica_rooms_behind" {
+				return f.Metric[0].Gauge.GetValue()
+			}
+		}
+		return -1
+	}
+	o, _ := g.own("a")
+	g.setCut("c", true)
+	o.propose(50)
+	if o.committed(); behind() != 1 {
+		t.Errorf("%v rooms are behind while a replica is away, want 1", behind())
+	}
+	g.setCut("c", false)
+	wait.Until(t, "no room is behind", func() bool { return behind() == 0 })
+}
