@@ -29,8 +29,10 @@ func (a *roomAPI) broadcast(rq *request) error {
 	if p.Body, p.Stamped, err = parseBody(rq.ctx.Request.Body()); err != nil {
 		return err
 	}
-	ctx := a.rooms.shared.Context()
-	if p.Room.Kind != actors.DefaultKind { // it has code that looks at the message
+	var ctx context.Context
+	if p.Room.Kind == actors.DefaultKind {
+		ctx = a.rooms.shared.Context()
+	} else { // the room has code that looks at the message
 		var cancel context.CancelFunc
 		ctx, cancel = a.rooms.withTimeout(a.rooms.callLimit(p.Room.Kind))
 		defer cancel()

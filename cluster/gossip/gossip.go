@@ -252,8 +252,8 @@ func (g *Gossip) create(ctx context.Context, ip netip.Addr) error {
 	if g.cfg.wrap != nil {
 		mc.Transport = g.cfg.wrap(g.transport)
 	}
-	// Memberlist counts its intervals from now. This makes it probe and gossip while the process is
-	// awake anyway.
+	// Memberlist counts its intervals from its start. It starts at a tick, so that it probes and
+	// gossips while the process is awake anyway.
 	<-tick.Next(mc.ProbeInterval)
 	if g.list, err = memberlist.Create(mc); err != nil {
 		return fmt.Errorf("start memberlist: %w", err)

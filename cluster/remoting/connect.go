@@ -122,7 +122,7 @@ func (r *Remote) listen() {
 		}
 		select {
 		case handshakes <- struct{}{}:
-			r.running.Go(func() { r.serve(conn, func() { <-handshakes }) }) // also during Close, to close conn
+			r.running.Go(func() { r.serve(conn, func() { <-handshakes }) }) // during Close, serve only closes conn
 		default:
 			r.metrics.refuse(refusedTooMany)
 			_ = conn.Close()

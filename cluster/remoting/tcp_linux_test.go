@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestBothEndsTakeTheLimitOfStalls(t *testing.T) {
+func TestUserTimeoutIsSetAtBothEnds(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func newMetrics(reg prometheus.Registerer, s *Set) (*metrics, error) {
 	return m, set.Register(reg)
 }
 
-// countBehind counts the rooms that this node owns, and that not all members have completely.
+// countBehind counts the rooms of this node that have a replica which lacks the newest turns.
 func (s *Set) countBehind() (rooms float64) {
 	s.each(func(r *replica) {
 		if r.owner != nil && r.core != nil && !r.core.CaughtUp() {

@@ -150,7 +150,7 @@ func (r *replica) input(in replication.Input) {
 	case r.deleted != nil: // dropped, because an answer would be wrong once the replica is deleted
 	case r.core != nil:
 		r.step(in)
-	case !isMessage: // Acquire or Release; load sees from r.owner which was the last
+	case !isMessage: // Acquire or Release; load acquires the room if r.owner is set then
 	case len(r.queue) < maxQueued:
 		r.queue = append(r.queue, in)
 	default:
