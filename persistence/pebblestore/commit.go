@@ -18,21 +18,44 @@ func (s *Store) Commit(writes []persistence.Write) error {
 			return fmt.Errorf("commit: %w", err)
 		}
 	}
-	plan, err := s.gate.begin(writes)
-	if err != nil {
+	if err := s.gate.enter(); err != nil {
 		return err
 	}
-	defer s.gate.end(s.snapshotOrNil)
+	defer s.gate.leave()
 	s.writing.Lock()
 	defer s.writing.Unlock()
-
-	b := s.newBatch()
-	for i := 0; i < len(writes) && b.err == nil; i++ {
-		b.write(i, &writes[i], plan[writes[i].Room])
-	}
-	if err := b.commit(s.sync); err != nil {
+	plan := s.gate.begin(writes)
+	defer s.gate.end()
+	if err := s.commitLocked(writes, plan); err != nil {
 		return fmt.Errorf("commit: %w", err)
 	}
+	return nil
+}
+
+func (s *Store) commitLocked(writes []persistence.Write, plan plan) error {
+	if s.journal.blocks(plan) {
+		if err := s.checkpointLocked(); err != nil {
+			return err
+		}
+	}
+	b, entry := s.newBatch(), s.newBatch()
+	defer entry.changes.Close()
+	for i := 0; i < len(writes) && b.err == nil; i++ {
+		if p := plan[writes[i].Room]; p.direct {
+			b.write(i, &writes[i], p)
+		} else {
+			entry.write(i, &writes[i], p)
+		}
+	}
+	b.check(entry.err)
+	if entry.changes.Empty() {
+		return b.commit(s.sync)
+	}
+	s.journal.putEntry(&b, entry.changes)
+	if err := b.commit(s.sync); err != nil {
+		return err
+	}
+	s.journal.added(writes, plan, entry.changes.Len())
 	return nil
 }
 
@@ -47,6 +70,7 @@ type roomPlan struct {
 	clear   int    // index of the last write that removes all items of the room
 	alarm   bool   // the room's alarm may change
 	newest  uint64 // seq of the newest message after the commit
+	direct  bool   // the writes are stored under their own keys, and not in the journal
 }
 
 // fill fills an empty plan from the writes.
@@ -68,6 +92,7 @@ func (p plan) fill(writes []persistence.Write) {
 		case w.Forget:
 			room = roomPlan{head: i, replace: i, clear: i, alarm: true}
 		}
+		room.direct = room.direct || !fitsJournal(w)
 		p[w.Room] = room
 	}
 }

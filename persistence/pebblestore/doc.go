@@ -17,6 +17,20 @@
 // has ended. So readers of the rooms in the batch wait for the end of the fsync (see gate). If a
 // snapshot replaces a room, the same batch deletes the old slots and items.
 //
+// # Journal
+//
+// A message changes up to three keys: its slot, a slot for its idempotency key, and the meta. To
+// insert these into Pebble's memtable is the largest cost of a publish, and a busy room overwrites
+// most of them within a second. So a commit writes all its small messages as one value, a journal
+// entry, and keeps them in memory. Later a checkpoint writes only the newest meta and messages of
+// each room, and deletes the entries. This happens
+//
+//   - when the journal is full,
+//   - before one of its rooms is read, or gets a write that does not fit the journal (fitsJournal),
+//   - in Close, and in Open after a crash.
+//
+// # Failures
+//
 // After a failed write or fsync, it is unknown what the disk holds. Then the store calls
 // Config.Fatal, which ends the process.
 //

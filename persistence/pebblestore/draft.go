@@ -109,7 +109,7 @@ func (d *Draft) Folder() string { return d.store.cfg.FS.PathJoin(d.store.dir, un
 // Inspection returns the content of the draft. It is valid until Finish or Discard. The caller must
 // not close it.
 func (d *Draft) Inspection() *Inspection {
-	return &Inspection{db: d.store.db, node: nodeState{format: formatVersion, life: d.store.life}}
+	return &Inspection{db: d.store.db, view: d.store.db, node: nodeState{format: formatVersion, life: d.store.life}}
 }
 
 // Finished describes the store that a draft has become.

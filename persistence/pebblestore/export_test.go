@@ -1,5 +1,10 @@
 package pebblestore
 
+import (
+	"bytes"
+	"runtime"
+)
+
 // CleanName is the name of the file that marks the store as closed cleanly.
 const CleanName = cleanName
 
@@ -9,6 +14,8 @@ var (
 	AppendSlot = appendSlot
 	AppendItem = appendItem
 	AppendID   = appendID
+
+	AppendJournalEntry = appendJournalEntry
 )
 
 // Prefixes of keys, whole keys and limits.
@@ -22,11 +29,20 @@ const (
 	KeyLife         = keyLife
 	FormatVersion   = formatVersion
 	MaxDeletedItems = maxDeletedItems
+
+	FormatWithJournal = formatWithJournal
+	MaxJournalBytes   = maxJournalBytes
+	MaxJournalRooms   = maxJournalRooms
+	MaxJournaledData  = maxJournaledData
 )
 
-// Waiting returns how many calls wait for the running commit.
-func (s *Store) Waiting() int {
-	s.gate.mu.Lock()
-	defer s.gate.mu.Unlock()
-	return len(s.gate.waiters)
+// Waiting returns how many calls of all stores wait for a running commit.
+func Waiting() int {
+	stacks := make([]byte, 1<<20)
+	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*Store).snapshotBetweenCommits("))
+}
+
+// Journal returns what the journal has. No commit may run.
+func (s *Store) Journal() (entries, size, rooms int) {
+	return int(s.journal.entries), s.journal.bytes, len(s.journal.rooms)
 }

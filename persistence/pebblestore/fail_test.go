@@ -210,7 +210,7 @@ func TestFailureReachesReaders(t *testing.T) {
 			}
 			loaded <- err
 		}()
-		wait.Until(&t, "reader that waits", func() bool { return s.Waiting() == 1 })
+		wait.Until(&t, "reader that waits", func() bool { return pebblestore.Waiting() == 1 })
 		close(free)
 		if err := <-committed; err == nil {
 			return errors.New("the commit was acknowledged")

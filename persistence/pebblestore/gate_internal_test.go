@@ -8,16 +8,14 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// TestGateClose checks that close waits for the running calls and the running commit, and that
-// later calls are refused.
+// TestGateClose checks that close waits for all running calls, and that later calls are refused.
 func TestGateClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate()
-		if err := g.enter(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := g.begin(nil); err != nil {
-			t.Fatal(err)
+		for range 2 {
+			if err := g.enter(); err != nil {
+				t.Fatal(err)
+			}
 		}
 		closed := false
 		go func() {
@@ -30,18 +28,15 @@ func TestGateClose(t *testing.T) {
 		if err := g.enter(); !errors.Is(err, persistence.ErrClosed) {
 			t.Errorf("enter: %v, want ErrClosed", err)
 		}
-		if _, err := g.begin(nil); !errors.Is(err, persistence.ErrClosed) {
-			t.Errorf("begin: %v, want ErrClosed", err)
-		}
 		if err := g.close(); !errors.Is(err, persistence.ErrClosed) {
 			t.Errorf("second close: %v, want ErrClosed", err)
 		}
 		g.leave()
 		synctest.Wait()
 		if closed {
-			t.Error("close did not wait for the commit")
+			t.Error("close did not wait for the second call")
 		}
-		g.end(nil)
+		g.leave()
 		synctest.Wait()
 		if !closed {
 			t.Error("close still waits")

@@ -97,7 +97,7 @@ func seenAfterFsync(t *testing.T, w persistence.Write, want persistence.State) {
 			}
 		})
 	}
-	wait.Until(t, "reader that waits", func() bool { return s.Waiting() == len(looks) })
+	wait.Until(t, "reader that waits", func() bool { return pebblestore.Waiting() == len(looks) })
 	released.Store(true)
 	release()
 	if err := <-committed; err != nil {

@@ -19,6 +19,7 @@ import (
 type Inspection struct {
 	lock *pebble.Lock
 	db   *pebble.DB
+	view pebble.Reader // db with the changes of its journal
 	node nodeState
 	end  closeState
 }
@@ -68,7 +69,12 @@ func (in *Inspection) open(dir string, cfg Config) (err error) {
 	if in.db, err = pebble.Open(dir, opts); err != nil {
 		return asCorrupt(err)
 	}
-	in.node, err = readNodeState(in.db)
+	if in.node, err = readNodeState(in.db); err != nil {
+		return err
+	}
+	overlay := in.db.NewIndexedBatch() // it is never committed
+	in.view = overlay
+	_, err = readJournal(in.db, overlay)
 	return err
 }
 
@@ -86,7 +92,7 @@ func (in *Inspection) Load(key persistence.RoomKey) (*persistence.State, error) 
 	if err := key.Validate(); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
-	room, err := readRoom(in.db, key)
+	room, err := readRoom(in.view, key)
 	if err != nil {
 		return nil, fmt.Errorf("load room %q: %w", key, err)
 	}
@@ -95,7 +101,7 @@ func (in *Inspection) Load(key persistence.RoomKey) (*persistence.State, error) 
 
 // Rooms does the same as Rooms of a persistence.Store.
 func (in *Inspection) Rooms(from persistence.RoomKey, yield func(persistence.RoomKey, persistence.Position) bool) error {
-	if err := walkRooms(in.db, from, yield); err != nil {
+	if err := walkRooms(in.view, from, yield); err != nil {
 		return fmt.Errorf("rooms: %w", err)
 	}
 	return nil
@@ -114,7 +120,7 @@ func (in *Inspection) Close() error {
 // The store can be used meanwhile. WriteBackup sets Header.Store. If ctx ends, it soon returns an
 // error. Close waits for WriteBackup.
 func (s *Store) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) error {
-	return s.view("back up", func(snap *pebble.Snapshot) error {
+	return s.view("back up", true, func(snap *pebble.Snapshot) error {
 		h.Store = backup.Store{Format: formatVersion, Life: s.life, Bytes: diskUsage(s.db)}
 		return writeBackup(ctx, snap, w, h)
 	})
@@ -123,7 +129,7 @@ func (s *Store) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) e
 // WriteBackup writes a backup of all rooms to w, as Store.WriteBackup does.
 func (in *Inspection) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) error {
 	h.Store = backup.Store{Format: in.node.format, Life: in.node.life, Bytes: diskUsage(in.db)}
-	if err := writeBackup(ctx, in.db, w, h); err != nil {
+	if err := writeBackup(ctx, in.view, w, h); err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}
 	return nil

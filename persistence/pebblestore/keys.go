@@ -11,6 +11,7 @@ import (
 // All keys of the store:
 //
 //	0x00 name                        about the store itself
+//	0x00 "journal" number            a journal entry; the value is a Pebble batch
 //	'a' time kind 0x00 name          a room's alarm; the value is empty
 //	'f' kind 0x00 name               a room's fence
 //	'i' kind 0x00 base               the name of the room with an object id
@@ -19,7 +20,7 @@ import (
 //	'r' kind 0x00 name 0x00 slot     a message
 //	's' kind 0x00 name 0x00 item     a stored value
 //
-// A slot has four bytes and a time has eight, both big endian. A base is the first half of an
+// A slot and a number have four bytes, a time has eight, all big endian. A base is the first half of an
 // object id, 16 bytes. The key of an item may contain any bytes. Kinds and names have no NUL, so
 // under each prefix, rooms are sorted by kind and name. All metas are next to each other, so that
 // listing the rooms reads only the metas and the fences.
@@ -44,8 +45,9 @@ const (
 
 // Keys about the store itself.
 const (
-	keyFormat = "\x00format" // version of the format, decimal
-	keyLife   = "\x00life"
+	keyFormat  = "\x00format" // version of the format, decimal
+	keyLife    = "\x00life"
+	keyJournal = "\x00journal" // followed by the number of an entry
 )
 
 // appendRoom appends the part of a key that names the room.
@@ -76,6 +78,11 @@ func appendAlarm(dst []byte, at int64, room persistence.RoomKey) []byte {
 	dst = append(dst, prefixAlarm)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(at))
 	return appendName(dst, room)
+}
+
+// appendJournalEntry appends the key of a journal entry.
+func appendJournalEntry(dst []byte, number uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(dst, keyJournal...), number)
 }
 
 // baseDigits is how many digits of an object id identify the room. The other digits are a

@@ -41,9 +41,9 @@ func (s *Store) Load(key persistence.RoomKey) (*persistence.State, error) {
 }
 
 func (s *Store) load(key persistence.RoomKey) (*storedRoom, error) {
-	snap := s.gate.snapshot(&key, s.snapshotOrNil)
-	if snap == nil {
-		return nil, s.failure()
+	snap, err := s.snapshotOf(key)
+	if err != nil {
+		return nil, err
 	}
 	room, err := readRoom(snap, key)
 	err = errors.Join(err, snap.Close())
@@ -53,13 +53,35 @@ func (s *Store) load(key persistence.RoomKey) (*storedRoom, error) {
 	return s.moveRecords(key)
 }
 
-// snapshotOrNil returns a snapshot of the store. After a failure it returns nil, because Pebble may
-// show writes that are not durable.
-func (s *Store) snapshotOrNil() *pebble.Snapshot {
-	if s.failure() != nil {
-		return nil
+// snapshotOf returns a snapshot in which the room is durable and up to date.
+func (s *Store) snapshotOf(room persistence.RoomKey) (snap *pebble.Snapshot, err error) {
+	journaled := func() bool { return s.journal.has(room) }
+	if !journaled() && s.gate.unlessWritten(room, func() { snap, err = s.snapshot() }) {
+		return snap, err
 	}
-	return s.db.NewSnapshot()
+	return s.snapshotBetweenCommits(journaled)
+}
+
+// snapshotBetweenCommits waits for the running commit, and returns a snapshot that has only durable
+// writes. If needsJournal returns true then, it makes a checkpoint first.
+func (s *Store) snapshotBetweenCommits(needsJournal func() bool) (*pebble.Snapshot, error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if needsJournal() {
+		if err := s.checkpointLocked(); err != nil {
+			return nil, err
+		}
+	}
+	return s.snapshot()
+}
+
+// snapshot returns a snapshot of the store. After a failure it returns an error, because Pebble may
+// show writes that are not durable.
+func (s *Store) snapshot() (*pebble.Snapshot, error) {
+	if err := s.failure(); err != nil {
+		return nil, err
+	}
+	return s.db.NewSnapshot(), nil
 }
 
 // state returns the state of the room, with at most history messages.
@@ -91,6 +113,11 @@ func (s *Store) moveRecords(key persistence.RoomKey) (*storedRoom, error) {
 		return nil, err
 	}
 	// Read again: a commit may have changed the room.
+	if s.journal.has(key) {
+		if err := s.checkpointLocked(); err != nil {
+			return nil, err
+		}
+	}
 	room, err := readRoom(s.db, key)
 	if err != nil || !room.needsMove(s.cfg.history(key)) {
 		return room, err

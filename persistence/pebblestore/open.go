@@ -109,12 +109,18 @@ func (s *Store) undoOpen() error {
 //	3  is described in keys.go.
 const formatVersion = 3
 
+// formatWithJournal is format 3 with journal entries. A store has this number only while it has
+// entries. So a release that would ignore them refuses the store, but opens it after a clean close.
+const formatWithJournal = 4
+
+func (b *batch) setFormat(format int) { b.set([]byte(keyFormat), []byte(strconv.Itoa(format))) }
+
 // firstFormatWithIDs is the first format in which rooms can be found by their object ids.
 const firstFormatWithIDs = 3
 
 // nodeState is what the store has saved about itself.
 type nodeState struct {
-	format int // 0 for a new store
+	format int // of the rooms; 0 for a new store
 	life   persistence.Life
 }
 
@@ -133,9 +139,10 @@ func readNodeState(r pebble.Reader) (nodeState, error) {
 	if err != nil || st.format < 1 {
 		return st, fmt.Errorf("format number %q: %w", format, persistence.ErrCorrupt)
 	}
-	if st.format > formatVersion {
-		return st, fmt.Errorf("format %d, but this program reads only up to %d: %w", st.format, formatVersion, persistence.ErrFormat)
+	if st.format > formatWithJournal {
+		return st, fmt.Errorf("format %d, but this program reads only up to %d: %w", st.format, formatWithJournal, persistence.ErrFormat)
 	}
+	st.format = min(st.format, formatVersion)
 	life, err := get(r, []byte(keyLife))
 	if err != nil {
 		return st, err
@@ -147,7 +154,7 @@ func readNodeState(r pebble.Reader) (nodeState, error) {
 // writeNodeState makes the state durable.
 func (s *Store) writeNodeState(st nodeState) error {
 	b := s.newBatch()
-	b.set([]byte(keyFormat), []byte(strconv.Itoa(st.format)))
+	b.setFormat(st.format)
 	b.set([]byte(keyLife), persistence.AppendLife(nil, st.life))
 	return b.commit(pebble.Sync)
 }
@@ -164,6 +171,9 @@ func (s *Store) begin(end closeState) error {
 		return err
 	}
 	if err := unmarkClean(s.cfg.FS, s.dir); err != nil {
+		return err
+	}
+	if err := s.replayJournal(); err != nil {
 		return err
 	}
 	if st.format > 0 && st.format < firstFormatWithIDs {

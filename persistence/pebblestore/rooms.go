@@ -12,15 +12,15 @@ import (
 )
 
 // view calls read with a snapshot of the store that contains only durable writes. The name is used
-// in errors.
-func (s *Store) view(name string, read func(*pebble.Snapshot) error) error {
+// in errors. Without the journal, the messages, idempotency keys and metas of rooms may be old.
+func (s *Store) view(name string, withJournal bool, read func(*pebble.Snapshot) error) error {
 	if err := s.gate.enter(); err != nil {
 		return err
 	}
 	defer s.gate.leave()
-	snap := s.gate.snapshot(nil, s.snapshotOrNil)
-	if snap == nil {
-		return fmt.Errorf("%s: %w", name, s.failure())
+	snap, err := s.snapshotBetweenCommits(func() bool { return withJournal })
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	if err := errors.Join(read(snap), snap.Close()); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -30,12 +30,12 @@ func (s *Store) view(name string, read func(*pebble.Snapshot) error) error {
 
 // Rooms implements persistence.Store.
 func (s *Store) Rooms(from persistence.RoomKey, yield func(persistence.RoomKey, persistence.Position) bool) error {
-	return s.view("rooms", func(snap *pebble.Snapshot) error { return walkRooms(snap, from, yield) })
+	return s.view("rooms", true, func(snap *pebble.Snapshot) error { return walkRooms(snap, from, yield) })
 }
 
 // Alarms implements persistence.Store.
 func (s *Store) Alarms(until int64, yield func(persistence.RoomKey, int64) bool) error {
-	return s.view("alarms", func(snap *pebble.Snapshot) error { return walkAlarms(snap, until, yield) })
+	return s.view("alarms", false, func(snap *pebble.Snapshot) error { return walkAlarms(snap, until, yield) })
 }
 
 // Find implements persistence.Store.
@@ -46,7 +46,7 @@ func (s *Store) Find(kind, objectID string) (room persistence.RoomKey, found boo
 		}
 		return room, false, err
 	}
-	err = s.view("find "+objectID, func(snap *pebble.Snapshot) (err error) {
+	err = s.view("find "+objectID, false, func(snap *pebble.Snapshot) (err error) {
 		room, found, err = find(snap, kind, objectID)
 		return err
 	})

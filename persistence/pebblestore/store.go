@@ -29,10 +29,11 @@ type Store struct {
 	gate   *gate
 	failed atomic.Pointer[error] // first fatal error; nil while there is none
 
-	// writing is locked while rooms are written: by Commit, and by Load when it moves messages to
-	// other slots. No goroutine that has locked it waits for the gate.
+	// writing is locked while rooms are written: by Commit, for a checkpoint, and by Load when it
+	// moves messages to other slots. It is locked before the gate.
 	writing sync.Mutex
 	scratch scratch // guarded by writing
+	journal journal
 }
 
 var _ persistence.Store = (*Store)(nil)
@@ -84,6 +85,9 @@ func (s *Store) Close() error {
 
 func (s *Store) close() error {
 	err := s.failure()
+	if err == nil {
+		err = s.checkpointLocked()
+	}
 	if err == nil {
 		err = s.flush()
 	}
