@@ -57,7 +57,7 @@ var below = map[string][]string{
 	"actors/object":       {},
 	"actors/kafka":        {"actors", "actors/object", "actors/sse", "cluster/textfile", "persistence", "persistence/metricset"},
 	"actors":              {"actors/sse", "actors/fanout", "persistence", "persistence/memory", "persistence/metricset", "persistence/replica", "persistence/tick", "cluster", "cluster/remoting"},
-	"httpfront":           {"actors", "actors/durable", "actors/object", "actors/sse", "persistence", "persistence/memory", "persistence/metricset", "persistence/tick"},
+	"httpfront":           {"actors", "actors/durable", "actors/object", "actors/sse", "cluster/rawtcp", "persistence", "persistence/memory", "persistence/metricset", "persistence/tick"},
 	"cmd/parlor/e2e":      {"actors", "actors/sse", "persistence"},
 	"cmd/parlor":          slices.Concat(everything, []string{"cmd/internal/bench", "cmd/serve", "cmd/serve/cli"}),
 	"cmd/proctest":        {"cluster/clustertest/wait", "cmd/internal/nodes"},

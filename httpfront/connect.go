@@ -19,6 +19,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/rawtcp"
 )
 
 // malformedID replaces a last event id that is too long or not UTF-8. No room has such an id, so
@@ -149,8 +150,10 @@ func (s *streamAPI) attach(sub Stream, conn net.Conn, head []byte) {
 	sub.Attach(bare, head)
 }
 
-// bareConn returns the connection inside fasthttp's wrapper for hijackers.
-func bareConn(conn net.Conn) net.Conn { return conn.(interface{ UnsafeConn() net.Conn }).UnsafeConn() }
+// bareConn returns a hijacked connection as the listener has accepted it.
+func bareConn(conn net.Conn) net.Conn {
+	return rawtcp.Unwrap(conn.(interface{ UnsafeConn() net.Conn }).UnsafeConn())
+}
 
 // sendRetry sends a stream that contains only a retry time and then breaks off. So also those
 // clients reconnect that do it only after an error.

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/rawtcp"
 	"github.com/parlor-sse/parlor/httpfront/internal/tcp"
 	"github.com/parlor-sse/parlor/persistence/memory"
 )
@@ -38,8 +39,8 @@ func Listen(ctx context.Context, network, addr string) (net.Listener, error) {
 	return ln, nil
 }
 
-// listener accepts connections for fasthttp, which stops serving at the first error. It does not
-// wrap the connections, so that a hijacker gets the original one.
+// listener accepts connections for fasthttp, which stops serving at the first error. It wraps them
+// with package rawtcp; bareConn removes this wrapper.
 type listener struct {
 	net.Listener // also closed by Close
 
@@ -69,7 +70,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		conn, err := l.Listener.Accept()
 		switch {
 		case err == nil && !l.limits.full():
-			return conn, nil
+			return rawtcp.Wrap(conn), nil
 		case err == nil:
 			l.metrics.rejected.Inc()
 			_ = conn.Close()

@@ -8,6 +8,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/rawtcp"
 )
 
 // After a failed attempt to reach a node, the pause before the next one grows from minPause to
@@ -69,10 +71,11 @@ func (r *Remote) dial(ctx context.Context, node string) (net.Conn, error) {
 	}
 	d := net.Dialer{Timeout: r.cfg.DialTimeout, KeepAliveConfig: keepAlive}
 	conn, err := d.DialContext(ctx, "tcp", address)
-	if err == nil {
-		limitStalls(conn)
+	if err != nil {
+		return nil, err
 	}
-	return conn, err
+	limitStalls(conn)
+	return rawtcp.Wrap(conn), nil
 }
 
 // greet secures a connection, and says which node and service it is for. It closes the connection
@@ -137,7 +140,7 @@ func (r *Remote) serve(conn net.Conn, handshakeDone func()) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	secure, node, g, err := r.answerGreeting(ctx, conn)
+	secure, node, g, err := r.answerGreeting(ctx, rawtcp.Wrap(conn))
 	if err == nil && !stop() {
 		err = context.Cause(ctx)
 	}

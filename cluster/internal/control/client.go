@@ -8,6 +8,8 @@ import (
 	"math"
 	"net"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/rawtcp"
 )
 
 // Call sends a request to the node at this host:port, and decodes the answer into out, unless out
@@ -110,6 +112,7 @@ func (p *Port) dial(ctx context.Context, node, address string, greeting []byte) 
 	if err != nil {
 		return nil, err
 	}
+	c = rawtcp.Wrap(c)
 	if p.cfg.TLS != nil {
 		t := tls.Client(c, p.cfg.TLS.Client(node))
 		if err := t.HandshakeContext(ctx); err != nil {

@@ -18,6 +18,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/rawtcp"
 )
 
 // The first byte of a connection.
@@ -143,7 +145,7 @@ func (p *Port) accept() {
 		}
 		select {
 		case p.greeting <- struct{}{}:
-			p.work.Go(func() { p.greet(c) })
+			p.work.Go(func() { p.greet(rawtcp.Wrap(c)) })
 		default:
 			p.cfg.Refused("too_many")
 			c.Close()
