@@ -170,8 +170,7 @@ func appendString(dst []byte, s string) []byte {
 // parseBody checks that a body is a JSON object, and copies it out of fasthttp's buffer.
 func parseBody(src []byte) (body []byte, stamped bool, err error) {
 	body, stamped, err = object.Parse(src)
-	var why object.Malformed
-	if errors.As(err, &why) {
+	if why, ok := errors.AsType[object.Malformed](err); ok {
 		err = jsonRefused(string(why))
 	}
 	return body, stamped, err

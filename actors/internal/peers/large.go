@@ -79,7 +79,7 @@ func (l *largeSender) run(node string, q *largeQueue) {
 		if !ok {
 			return
 		}
-		p := encode(0, m.message())
+		p := m.encode()
 		if !l.peers.remote.To(node, largeService).Pass(p) {
 			l.lose(q)
 			continue

@@ -15,40 +15,41 @@ const largeBytes = 256 << 10
 
 // aboutRoom is a message about a room.
 type aboutRoom struct {
-	room    persistence.RoomKey
-	message func() *rpc.ToReplica
+	room   persistence.RoomKey
+	encode func() remoting.Message
 }
 
 // Replicate sends a message from one replica of a room to others. The message may be lost.
 func (p *Peers) Replicate(nodes []string, room persistence.RoomKey, m replication.Message) {
-	pack := func() *rpc.ToReplica { return rpc.ToReplicaOf(rpc.ReplicateOf(room, m)) }
-	if storageIn(m).Bytes() > largeBytes { // it is encoded when it is sent
-		p.sendLarge(nodes, aboutRoom{room, pack})
+	if storageIn(m).Bytes() <= largeBytes && p.sendIfSmall(nodes, encodeReplicate(room, m)) {
 		return
 	}
-	p.sendReplicas(nodes, aboutRoom{room, pack})
+	for _, node := range nodes {
+		p.large.send(node, aboutRoom{room, func() remoting.Message { return encodeReplicate(room, m) }})
+	}
+}
+
+func encodeReplicate(room persistence.RoomKey, m replication.Message) remoting.Message {
+	return remoting.Message{Payload: mustEncode(rpc.MarshalReplicate(room, m))}
 }
 
 // SendReplicas sends a message about replicas, which may be large. The message may be lost.
 func (p *Peers) SendReplicas(node string, room persistence.RoomKey, m func() *rpc.ToReplica) {
-	p.sendReplicas([]string{node}, aboutRoom{room, m})
-}
-
-func (p *Peers) sendReplicas(nodes []string, m aboutRoom) {
-	small := encode(0, m.message())
-	if len(small.Payload) > largeBytes {
-		p.sendLarge(nodes, m)
-		return
-	}
-	for _, node := range nodes {
-		p.remote.To(node, replicaService).Send(small)
+	about := aboutRoom{room, func() remoting.Message { return encode(0, m()) }}
+	if !p.sendIfSmall([]string{node}, about.encode()) {
+		p.large.send(node, about)
 	}
 }
 
-func (p *Peers) sendLarge(nodes []string, m aboutRoom) {
-	for _, node := range nodes {
-		p.large.send(node, m)
+// sendIfSmall sends a message to the nodes. It returns false if the message is too large for that.
+func (p *Peers) sendIfSmall(nodes []string, m remoting.Message) bool {
+	if len(m.Payload) > largeBytes {
+		return false
 	}
+	for _, node := range nodes {
+		p.remote.To(node, replicaService).Send(m)
+	}
+	return true
 }
 
 // SendToReplica sends a small message to a node with replicas. The message may be lost.
@@ -56,17 +57,11 @@ func (p *Peers) SendToReplica(node string, m *rpc.ToReplica) { p.send(node, repl
 
 // receiveReplica receives a message for the replicas here.
 func (p *Peers) receiveReplica(from string, m remoting.Message) {
-	msg := new(rpc.ToReplica)
-	if !p.decode(from, m, msg) {
+	room, message, other, err := rpc.UnmarshalReplicate(m.Payload)
+	if other != nil {
+		p.cfg.Moved(from, other)
 		return
 	}
-	r := msg.GetReplicate()
-	if r == nil {
-		p.cfg.Moved(from, msg)
-		return
-	}
-	room := r.Room.Key()
-	message, err := r.Message()
 	if err = cmp.Or(err, room.Validate()); err != nil {
 		p.ReportUndecoded(from, err)
 		return

@@ -220,20 +220,24 @@ func (r *room) handle(m message) {
 }
 
 func (r *room) handleRequest(m message, req *rpc.Request) {
-	answer := new(rpc.Answer)
 	switch k := req.Kind.(type) {
 	case *rpc.Request_Publish:
 		r.publish(m, k.Publish)
-		return
 	case *rpc.Request_Call:
 		r.fetch(m, k.Call)
-		return
 	case *rpc.Request_Admit:
 		r.beforeConnect(m, k.Admit)
-		return
 	case *rpc.Request_Create:
 		r.create(m)
-		return
+	default:
+		m.from.answer(r.answerAtOnce(req))
+	}
+}
+
+// answerAtOnce does a request that needs no turn.
+func (r *room) answerAtOnce(req *rpc.Request) *rpc.Answer {
+	answer := new(rpc.Answer)
+	switch k := req.Kind.(type) {
 	case *rpc.Request_Describe:
 		answer.Kind = &rpc.Answer_Description{Description: r.awake.Describe(r.cfg.Node)}
 	case *rpc.Request_History:
@@ -248,9 +252,9 @@ func (r *room) handleRequest(m message, req *rpc.Request) {
 		}
 		answer.Kind = &rpc.Answer_Disconnected{Disconnected: &rpc.Disconnected{Streams: int64(n)}}
 	default:
-		answer = rpc.Failed(rpc.ErrBadCall) // only newer versions know this kind of request
+		return rpc.Failed(rpc.ErrBadCall) // only newer versions know this kind of request
 	}
-	m.from.answer(answer)
+	return answer
 }
 
 // create answers when the room is on disk.

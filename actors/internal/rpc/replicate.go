@@ -15,9 +15,16 @@ var ErrUnknown = errors.New("message of an unknown kind")
 
 // ReplicateOf converts a message from one replica of a room to another, to send it.
 func ReplicateOf(room persistence.RoomKey, m replication.Message) *Replicate {
-	r := &Replicate{Room: KeyOf(room)}
+	e := new(envelope).link()
+	e.fill(room, m)
+	return &e.replicate
+}
+
+func (e *envelope) fill(room persistence.RoomKey, m replication.Message) {
+	r := &e.replicate
+	e.room = RoomKey{Kind: room.Kind, Name: room.Name}
 	under := func(b replication.Ballot) {
-		r.Ballot = &Ballot{Epoch: b.Epoch, Holder: b.Holder, Ring: b.Ring, StartRing: b.StartRing}
+		e.ballot = Ballot{Epoch: b.Epoch, Holder: b.Holder, Ring: b.Ring, StartRing: b.StartRing}
 	}
 	switch m := m.(type) {
 	case replication.Prepare:
@@ -67,7 +74,6 @@ func ReplicateOf(room persistence.RoomKey, m replication.Message) *Replicate {
 	default:
 		panic(fmt.Sprintf("rpc: replicas do not send %T", m))
 	}
-	return r
 }
 
 // Message returns the message that ReplicateOf has converted.
@@ -127,8 +133,6 @@ func (r *Replicate) Message() (replication.Message, error) {
 // ToReplicaOf puts a message for a node with replicas into its envelope.
 func ToReplicaOf(m proto.Message) *ToReplica {
 	switch m := m.(type) {
-	case *Replicate:
-		return &ToReplica{Kind: &ToReplica_Replicate{Replicate: m}}
 	case *Adopt:
 		return &ToReplica{Kind: &ToReplica_Adopt{Adopt: m}}
 	case *Adopted:

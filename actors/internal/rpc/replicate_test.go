@@ -2,10 +2,14 @@ package rpc_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
@@ -74,7 +78,7 @@ func TestReplicationMessages(t *testing.T) {
 		replication.Transfer{Accepted: 1, AcceptedRing: 2, Birth: 3, Snapshot: snapshot(5000)},
 		replication.Transfer{Accepted: 1, AcceptedRing: 2, Snapshot: persistence.Snapshot{Head: snapshot(3).Head}, Digest: []byte{1, 2}},
 	} {
-		got, err := sent(t, rpc.ReplicateOf(lobby, m)).Message()
+		got, err := sent(t, m)
 		if err != nil {
 			t.Errorf("%T: %v", m, err)
 		} else if !equal(m, got) {
@@ -84,20 +88,32 @@ func TestReplicationMessages(t *testing.T) {
 }
 
 // sent returns a message as it arrives at another node.
-func sent(t *testing.T, m *rpc.Replicate) *rpc.Replicate {
-	t.Helper()
-	b, err := rpc.Marshal(m)
+func sent(t testing.TB, m replication.Message) (replication.Message, error) {
+	b, err := rpc.MarshalReplicate(lobby, m)
 	if err != nil {
 		t.Fatal(err)
 	}
-	arrived := new(rpc.Replicate)
-	if err := rpc.Unmarshal(b, arrived); err != nil {
+	room, arrived, other, err := rpc.UnmarshalReplicate(b)
+	if room != lobby || other != nil {
+		t.Errorf("message for %v, or %v, want one for %v", room, other, lobby)
+	}
+	return arrived, err
+}
+
+// TestOtherMessagesToReplicas checks that a used envelope adds nothing to the next message.
+func TestOtherMessagesToReplicas(t *testing.T) {
+	if _, err := sent(t, hot()); err != nil {
 		t.Fatal(err)
 	}
-	if arrived.Room.Key() != lobby {
-		t.Errorf("message for %v, want %v", arrived.Room.Key(), lobby)
+	want := rpc.ToReplicaOf(&rpc.Adopt{Ring: 3, Rooms: rpc.KeysOf([]persistence.RoomKey{lobby})})
+	b, _ := rpc.Marshal(want)
+	if _, m, got, err := rpc.UnmarshalReplicate(b); m != nil || err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v, %v and error %v, want only %v", m, got, err, want)
 	}
-	return arrived
+	newer := protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), nil)
+	if room, m, _, err := rpc.UnmarshalReplicate(newer); room.Name != "" || m != nil || !errors.Is(err, rpc.ErrUnknown) {
+		t.Errorf("a message of a newer version is %v for %v, error %v, want ErrUnknown", m, room, err)
+	}
 }
 
 // equal compares messages, with the contents of the storages in their snapshots.
@@ -137,7 +153,7 @@ func TestTurnsThatNoRoomMakes(t *testing.T) {
 		"alarm":           {Change: &persistence.Change{Alarm: &persistence.Alarm{At: -1}}},
 	} {
 		m := replication.Append{First: 1, Turns: []persistence.Turn{{}, turn}}
-		if got, err := sent(t, rpc.ReplicateOf(lobby, m)).Message(); err == nil {
+		if got, err := sent(t, m); err == nil {
 			t.Errorf("%s: %+v came in", what, got)
 		}
 	}
@@ -149,22 +165,18 @@ func FuzzReplicate(f *testing.F) {
 	for _, m := range []replication.Message{
 		replication.Append{First: 1, Turns: turns()}, replication.Transfer{Snapshot: snapshot(2)}, replication.Check{Round: 1},
 	} {
-		b, err := rpc.Marshal(rpc.ReplicateOf(lobby, m))
+		b, err := rpc.MarshalReplicate(lobby, m)
 		if err != nil {
 			f.Fatal(err)
 		}
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r := new(rpc.Replicate)
-		if rpc.Unmarshal(b, r) != nil {
+		_, m, other, err := rpc.UnmarshalReplicate(b)
+		if err != nil || other != nil {
 			return
 		}
-		m, err := r.Message()
-		if err != nil {
-			return
-		}
-		again, err := sent(t, rpc.ReplicateOf(lobby, m)).Message()
+		again, err := sent(t, m)
 		if err != nil || !equal(m, again) {
 			t.Errorf("%+v became %+v: %v", m, again, err)
 		}
@@ -185,15 +197,7 @@ func BenchmarkReplicate(b *testing.B) {
 	m := hot()
 	b.ReportAllocs()
 	for b.Loop() {
-		packed, err := rpc.Marshal(rpc.ReplicateOf(lobby, m))
-		if err != nil {
-			b.Fatal(err)
-		}
-		r := new(rpc.Replicate)
-		if err := rpc.Unmarshal(packed, r); err != nil {
-			b.Fatal(err)
-		}
-		if _, err := r.Message(); err != nil {
+		if _, err := sent(b, m); err != nil {
 			b.Fatal(err)
 		}
 	}
