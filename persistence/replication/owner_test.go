@@ -277,8 +277,8 @@ func TestTurnsOfABusyRoomAreSentTogether(t *testing.T) {
 		}
 		return false
 	}
-	s.proposeTurns(0, 50)
-	if want := append(slices.Repeat([]int{1}, 16), 34); !slices.Equal(sizes, want) {
+	s.proposeTurns(0, 98)
+	if want := append(slices.Repeat([]int{1}, 64), 34); !slices.Equal(sizes, want) {
 		t.Errorf("a member got messages with %v turns, want %v", sizes, want)
 	}
 	if !s.nodes[0].cores[0].CaughtUp() {

@@ -8,7 +8,7 @@ import (
 
 const (
 	maxAppendBytes  = 256 << 10 // of turns in one message; a single turn may be larger
-	maxUnackedTurns = 16        // turns that a member gets one by one, without acknowledging them
+	maxUnackedTurns = 64        // turns that a member gets one by one, without acknowledging them
 	maxUnackedBytes = 1 << 20   // size of these turns
 	maxTimeouts     = 2         // after more timeouts, a member is only asked what it has
 )
