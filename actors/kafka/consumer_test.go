@@ -152,7 +152,7 @@ func mixedRecords() []*kgo.Record {
 func TestConsume(t *testing.T) {
 	cfg := config(t, brokers(t, kfake.SeedTopics(1, "in")).ListenAddrs()...)
 	reg := prometheus.NewRegistry()
-	var log journal
+	var log logBuffer
 	cfg.Registerer, cfg.Logger = reg, logTo(&log)
 	write(t, cfg, mixedRecords()...)
 	system := rooms(t)

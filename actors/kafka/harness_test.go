@@ -131,23 +131,23 @@ func connected(t testing.TB, c interface{ Connected() bool }, want bool) {
 	})
 }
 
-// journal keeps what is logged.
-type journal struct {
+// logBuffer keeps what is logged.
+type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer // guarded by mu
 }
 
 // Write implements io.Writer.
-func (j *journal) Write(p []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.b.Write(p)
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.b.Write(p)
 }
 
-func (j *journal) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.b.String()
+func (b *logBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.b.String()
 }
 
 // metric returns the sum of a metric over its labels.

@@ -208,7 +208,7 @@ func TestBrokerAway(t *testing.T) {
 		"refused": fmt.Sprintf("127.0.0.1:%d", freePort(t)), "mute": mute.Addr().String(),
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log journal
+			var log logBuffer
 			cfg := config(t, addr)
 			cfg.Logger = logTo(&log)
 			p := produce(t, cfg, func(c *kafka.ProducerConfig) { c.Delivery, c.BufferRecords = 400*time.Millisecond, 10 })
@@ -276,7 +276,7 @@ func TestClose(t *testing.T) {
 // TestCloseWithoutBroker closes a Producer whose broker does not answer. This must not be logged as an
 // outage.
 func TestCloseWithoutBroker(t *testing.T) {
-	cfg, said := config(t, fmt.Sprintf("127.0.0.1:%d", freePort(t))), new(journal)
+	cfg, said := config(t, fmt.Sprintf("127.0.0.1:%d", freePort(t))), new(logBuffer)
 	cfg.Logger = slog.New(slog.NewTextHandler(said, nil))
 	p, err := kafka.OpenProducer(kafka.ProducerConfig{Config: cfg, Topic: "out"})
 	if err != nil {

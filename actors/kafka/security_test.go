@@ -57,7 +57,7 @@ func TestSecured(t *testing.T) {
 				"no TLS":         func(c *kafka.Config) { c.TLS = nil },
 				"system's roots": func(c *kafka.Config) { c.TLS = &tls.Config{} },
 			} {
-				var log journal
+				var log logBuffer
 				bad := cfg
 				bad.Logger = logTo(&log)
 				change(&bad)
@@ -81,7 +81,7 @@ func TestSecured(t *testing.T) {
 
 // TestNoSecrets checks that the password is not shown when a configuration is printed or logged.
 func TestNoSecrets(t *testing.T) {
-	var log journal
+	var log logBuffer
 	s := kafka.SASL{Mechanism: kafka.MechanismPlain, User: "alice", Password: password}
 	cfg := kafka.Config{SASL: s}
 	logTo(&log).Info("x", "sasl", s, "pointer", &s, "config", cfg)

@@ -136,7 +136,7 @@ func (r *room) append(turn persistence.Turn, p pendingTurn) error {
 	if turn.Change != nil {
 		head.Items, head.Bytes = uint64(leaves.items+plan.Items), uint64(leaves.bytes+plan.Bytes)
 	}
-	if err := r.journal.append(turn, head); err != nil {
+	if err := r.writer.append(turn, head); err != nil {
 		if errors.Is(err, persistence.ErrBusy) {
 			return rpc.ErrOverloaded
 		}
@@ -164,7 +164,7 @@ func (r *room) wait(p pendingTurn) {
 	if p.request == nil && !p.out.seen() {
 		return
 	}
-	if (p.request != nil || len(p.out.calls) > 0) && !r.journal.confirm() {
+	if (p.request != nil || len(p.out.calls) > 0) && !r.writer.confirm() {
 		r.checks++
 		p.check = r.checks
 	}

@@ -118,7 +118,7 @@ func (r *room) trySleep() {
 	idle := r.cfg.Budget.IdleTimeout(r.cfg.Idle)
 	// If there is too little memory, the room does not wait for replicas that are behind, because
 	// most replicas have everything.
-	caughtUp := idle < r.cfg.Idle || r.journal.caughtUp()
+	caughtUp := idle < r.cfg.Idle || r.writer.caughtUp()
 	if r.busy() || quiet < idle || !r.cleanOutbox() || !caughtUp {
 		r.idle.after(max(r.cfg.Idle-quiet, r.cfg.Idle/10), r.trySleep)
 		return
@@ -131,7 +131,7 @@ func (r *room) trySleep() {
 	r.outbox.Sleep()
 	r.state = gone
 	r.abandon()
-	r.journal.release()
+	r.writer.release()
 	r.cfg.Metrics.Passivations.Inc()
 	r.cfg.Actors.Stop(r.self)
 }
@@ -233,7 +233,7 @@ func (r *room) leaveIfDone() {
 		r.redirect(m)
 	}
 	r.stash = nil
-	r.journal.release()
+	r.writer.release()
 	if stays {
 		r.rooms.Wake(r.key)
 	} else {

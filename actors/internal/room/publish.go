@@ -201,9 +201,9 @@ func (q *request) join(again *request) {
 // admit returns an error if the room can't accept another request now.
 func (r *room) admit(q *request) error {
 	switch {
-	case !r.journal.reachable(): // an immediate refusal is better than an unknown outcome
+	case !r.writer.reachable(): // an immediate refusal is better than an unknown outcome
 		return rpc.ErrUnavailable
-	case r.journal.full(), len(r.tasks) >= r.cfg.Mailbox, q.bytes > 0 && !r.cfg.Guard.Below(memory.LevelFor(q.bytes)):
+	case r.writer.full(), len(r.tasks) >= r.cfg.Mailbox, q.bytes > 0 && !r.cfg.Guard.Below(memory.LevelFor(q.bytes)):
 		return rpc.ErrOverloaded
 	case q.entry != nil && q.by == byKey && r.keys.exhausted(len(r.inProgress), q.entry.Time):
 		return rpc.ErrKeysExhausted

@@ -11,7 +11,7 @@ import (
 // committed handles the commit of the oldest n turns that were not reported yet. Replicas is how many
 // disks hold them. If there is an error, it is unknown whether they are committed.
 func (r *room) committed(n, replicas, replicaSetSize int, err error) {
-	if n > int(r.head.Turn-r.turn) { // reported by a journal that has ended
+	if n > int(r.head.Turn-r.turn) { // reported by a writer that has ended
 		return
 	}
 	if err != nil {

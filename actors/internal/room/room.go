@@ -29,7 +29,7 @@ type room struct {
 	stash []message // messages that came before the room was open, or after it failed
 	idle  timer     // runs until the room may sleep
 
-	journal journal
+	writer  turnWriter
 	epoch   uint64 // of new messages
 	lineage persistence.Lineage
 	past    []uint64             // epochs in which a client may have seen the room empty
@@ -109,7 +109,7 @@ func (r *room) Receive(ctx actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *actor.Started:
 		r.self = ctx.Self()
-		r.journal = r.rooms.open(r)
+		r.writer = r.rooms.open(r)
 	case func():
 		m()
 	case message:

@@ -118,7 +118,7 @@ func TestPanicEndsTheRoomOnly(t *testing.T) {
 
 // slowToConfirm is an order that does not confirm at once that the node still owns the room.
 type slowToConfirm struct {
-	journal
+	turnWriter
 	room *room
 	req  int
 }
@@ -126,8 +126,8 @@ type slowToConfirm struct {
 // openSlowly gives the next room such an order.
 func openSlowly(rooms *Rooms) *slowToConfirm {
 	o := new(slowToConfirm)
-	rooms.open = func(r *room) journal {
-		o.journal, o.room = rooms.openLocal(r), r
+	rooms.open = func(r *room) turnWriter {
+		o.turnWriter, o.room = rooms.openLocal(r), r
 		return o
 	}
 	return o

@@ -83,9 +83,9 @@ type Metrics struct {
 // message is lost when a room goes to sleep, because a room leaves only while its mailbox is empty.
 type Rooms struct {
 	cfg        Config
-	open       func(*room) journal // returns where a room writes its turns
-	stop       chan struct{}       // closed before the last rooms are stopped
-	slept      chan struct{}       // gets a token when a room has gone to sleep
+	open       func(*room) turnWriter // returns where a room writes its turns
+	stop       chan struct{}          // closed before the last rooms are stopped
+	slept      chan struct{}          // gets a token when a room has gone to sleep
 	work       sync.WaitGroup
 	dispatcher *dispatcher
 

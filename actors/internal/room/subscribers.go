@@ -136,7 +136,7 @@ func (s *subscribers) has(node string, id uint64) bool {
 // attach begins to send the room's messages to a hub. The hub gets the state now and messages
 // afterwards, without gaps or repetitions.
 func (r *room) attach(m hub.Attach) {
-	if !r.journal.reachable() {
+	if !r.writer.reachable() {
 		// Another node may own the room by now, and have newer messages. Then this node could
 		// treat valid ids as unknown.
 		r.toHub(m.Node, m.Link, hub.Lost{})

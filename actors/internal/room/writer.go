@@ -7,22 +7,22 @@ import (
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// journal is where a room writes its turns: on this node's disk alone, or on the disks of its replica
+// turnWriter is where a room writes its turns: on this node's disk alone, or on the disks of its replica
 // set. Its methods do not block. It calls the room's method opened first, then committed for the
 // turns that the room appends, and closed when the room can't write any more.
-type journal interface {
+type turnWriter interface {
 	// append begins to commit the room's next turn. Head is the state of the room after it.
 	append(t persistence.Turn, head persistence.Head) error
 	// full reports whether append would refuse a turn now.
 	full() bool
 	// confirm asks whether this node still owns the room. It returns true if that is certain
-	// already. Otherwise the journal calls the room's method confirmed later.
+	// already. Otherwise the writer calls the room's method confirmed later.
 	confirm() bool
 	// reachable reports whether a commit can succeed at the moment.
 	reachable() bool
 	// caughtUp reports whether the room may sleep, because all its replicas are up to date.
 	caughtUp() bool
-	// release ends the use of the journal. After that, it does not call the room any more.
+	// release ends the use of the writer. After that, it does not call the room any more.
 	release()
 }
 
@@ -38,29 +38,29 @@ type contents struct {
 	damaged                  bool                // some of the committed messages are lost
 }
 
-// localJournal writes to this node's disk alone.
-type localJournal struct{ room *room }
+// localWriter writes to this node's disk alone.
+type localWriter struct{ room *room }
 
-func (rs *Rooms) openLocal(r *room) journal {
-	o := localJournal{r}
-	go o.load()
-	return o
+func (rs *Rooms) openLocal(r *room) turnWriter {
+	w := localWriter{r}
+	go w.load()
+	return w
 }
 
 // load reads the room when there is enough memory for it.
-func (o localJournal) load() {
-	c, err := o.read()
-	o.room.post(func() {
+func (w localWriter) load() {
+	c, err := w.read()
+	w.room.post(func() {
 		if err != nil {
-			o.room.closed(err)
+			w.room.closed(err)
 		} else {
-			o.room.opened(c)
+			w.room.opened(c)
 		}
 	})
 }
 
-func (o localJournal) read() (*contents, error) {
-	r, log := o.room, o.room.cfg.Logger
+func (w localWriter) read() (*contents, error) {
+	r, log := w.room, w.room.cfg.Logger
 	if !r.cfg.Budget.Wait(r.rooms.stop, func() bool { return true }) {
 		return nil, rpc.ErrOverloaded
 	}
@@ -86,22 +86,22 @@ func (o localJournal) read() (*contents, error) {
 }
 
 // Committed implements persistence.Owner.
-func (o localJournal) Committed(n int, err error) {
-	o.room.post(func() { o.room.committed(n, 1, 1, err) })
+func (w localWriter) Committed(n int, err error) {
+	w.room.post(func() { w.room.committed(n, 1, 1, err) })
 }
 
-func (o localJournal) append(t persistence.Turn, head persistence.Head) error {
-	return o.room.cfg.Committer.Submit(persistence.Write{Room: o.room.key, Turn: &t, Head: head}, o)
+func (w localWriter) append(t persistence.Turn, head persistence.Head) error {
+	return w.room.cfg.Committer.Submit(persistence.Write{Room: w.room.key, Turn: &t, Head: head}, w)
 }
 
-func (o localJournal) full() bool      { return o.room.cfg.Committer.Full() }
-func (o localJournal) confirm() bool   { return true }
-func (o localJournal) reachable() bool { return true }
-func (o localJournal) caughtUp() bool  { return true }
-func (o localJournal) release()        {}
+func (w localWriter) full() bool      { return w.room.cfg.Committer.Full() }
+func (w localWriter) confirm() bool   { return true }
+func (w localWriter) reachable() bool { return true }
+func (w localWriter) caughtUp() bool  { return true }
+func (w localWriter) release()        {}
 
-// replicatedJournal writes to the disks of the replica set.
-type replicatedJournal struct {
+// replicatedWriter writes to the disks of the replica set.
+type replicatedWriter struct {
 	room *room
 	own  *replica.Ownership
 
@@ -110,56 +110,56 @@ type replicatedJournal struct {
 	replicaSetSize int    // members of the replica set
 }
 
-func (rs *Rooms) openReplicated(r *room) journal {
-	o := &replicatedJournal{room: r}
-	o.own = rs.cfg.Replicas.Acquire(r.key, o)
-	return o
+func (rs *Rooms) openReplicated(r *room) turnWriter {
+	w := &replicatedWriter{room: r}
+	w.own = rs.cfg.Replicas.Acquire(r.key, w)
+	return w
 }
 
-func (o *replicatedJournal) append(t persistence.Turn, head persistence.Head) error {
-	if o.full() {
+func (w *replicatedWriter) append(t persistence.Turn, head persistence.Head) error {
+	if w.full() {
 		return persistence.ErrBusy
 	}
-	o.own.Propose(head.Turn, t)
+	w.own.Propose(head.Turn, t)
 	return nil
 }
 
-func (o *replicatedJournal) full() bool { return o.room.cfg.Committer.Full() }
+func (w *replicatedWriter) full() bool { return w.room.cfg.Committer.Full() }
 
-func (o *replicatedJournal) confirm() bool {
-	o.own.Confirm()
+func (w *replicatedWriter) confirm() bool {
+	w.own.Confirm()
 	return false
 }
 
-func (o *replicatedJournal) reachable() bool { return o.own.Reachable() }
-func (o *replicatedJournal) caughtUp() bool  { return o.own.CaughtUp() }
-func (o *replicatedJournal) release()        { o.own.Release() }
+func (w *replicatedWriter) reachable() bool { return w.own.Reachable() }
+func (w *replicatedWriter) caughtUp() bool  { return w.own.CaughtUp() }
+func (w *replicatedWriter) release()        { w.own.Release() }
 
 // Owned implements replica.Owner.
-func (o *replicatedJournal) Owned(e replication.Owned) {
+func (w *replicatedWriter) Owned(e replication.Owned) {
 	c := &contents{Snapshot: e.Snapshot, epoch: e.Epoch, lineage: e.Snapshot.Lineage, past: []uint64{e.Birth}, start: e.Birth}
-	if sets := o.room.cfg.Place.ReplicaSets(o.room.key); len(sets) > 0 {
+	if sets := w.room.cfg.Place.ReplicaSets(w.room.key); len(sets) > 0 {
 		newest := sets[len(sets)-1]
 		c.replicas, c.replicaSetSize = newest.Quorum(), len(newest.Members)
 	}
-	o.turn, o.replicaSetSize = e.Snapshot.Turn, c.replicaSetSize
-	o.room.post(func() { o.room.opened(c) })
+	w.turn, w.replicaSetSize = e.Snapshot.Turn, c.replicaSetSize
+	w.room.post(func() { w.room.opened(c) })
 }
 
 // Committed implements replica.Owner.
-func (o *replicatedJournal) Committed(e replication.Committed) {
-	n, replicaSetSize := int(e.Turn-o.turn), o.replicaSetSize
-	o.turn = e.Turn
-	o.room.post(func() { o.room.committed(n, e.Replicas, replicaSetSize, nil) })
+func (w *replicatedWriter) Committed(e replication.Committed) {
+	n, replicaSetSize := int(e.Turn-w.turn), w.replicaSetSize
+	w.turn = e.Turn
+	w.room.post(func() { w.room.committed(n, e.Replicas, replicaSetSize, nil) })
 }
 
 // Confirmed implements replica.Owner.
-func (o *replicatedJournal) Confirmed(e replication.Confirmed) {
-	o.room.post(func() { o.room.confirmed(e.N) })
+func (w *replicatedWriter) Confirmed(e replication.Confirmed) {
+	w.room.post(func() { w.room.confirmed(e.N) })
 }
 
 // Deposed implements replica.Owner.
-func (o *replicatedJournal) Deposed(reason replication.Reason) {
+func (w *replicatedWriter) Deposed(reason replication.Reason) {
 	err := rpc.ErrNotOwner
 	switch reason {
 	case replication.ReasonNoQuorum:
@@ -169,5 +169,5 @@ func (o *replicatedJournal) Deposed(reason replication.Reason) {
 	case replication.ReasonNoMemory:
 		err = rpc.ErrOverloaded
 	}
-	o.room.post(func() { o.room.closed(err) })
+	w.room.post(func() { w.room.closed(err) })
 }
