@@ -58,5 +58,8 @@ func Parse(src []byte) (object []byte, stamped bool, err error) {
 	if tooLarge != nil {
 		return nil, false, Malformed("the number " + clip(string(tooLarge)) + " is too large")
 	}
+	if len(object) < cap(object)/2 { // rooms count only the length against their memory
+		object = bytes.Clone(object)
+	}
 	return object, stamped, nil
 }

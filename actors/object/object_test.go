@@ -136,3 +136,10 @@ func BenchmarkParse(b *testing.B) {
 		}
 	}
 }
+
+func TestWhiteSpaceTakesNoMemory(t *testing.T) {
+	got, _, err := Parse([]byte("{" + strings.Repeat(" ", 60_000) + "}"))
+	if string(got) != "{}" || err != nil || cap(got) > 64 {
+		t.Errorf("got %q in %d bytes of memory, %v, want {} in at most 64", got, cap(got), err)
+	}
+}
