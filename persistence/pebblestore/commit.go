@@ -55,7 +55,7 @@ func (s *Store) commitLocked(writes []persistence.Write, plan plan) error {
 	if err := b.commit(s.sync); err != nil {
 		return err
 	}
-	s.journal.added(writes, plan, entry.changes.Len())
+	s.journal.added(&s.cfg, writes, plan, entry.changes.Len())
 	return nil
 }
 
@@ -219,16 +219,21 @@ func (b *batch) putSnapshot(room persistence.RoomKey, s *persistence.Snapshot, n
 // putRecords stores the messages that are not too old for the history. newest is the seq of the
 // room's newest message.
 func (b *batch) putRecords(room persistence.RoomKey, records []persistence.Record, newest uint64) {
-	slots := uint64(b.store.cfg.history(room))
+	slots := b.store.cfg.history(room)
 	for i := range records {
 		r := &records[i]
-		if r.Seq < newest && newest-r.Seq >= slots {
+		if !inHistory(r, newest, slots) {
 			continue
 		}
-		b.key = appendSlot(b.key[:0], prefixRecord, room, uint32(r.Seq%slots))
+		b.key = appendSlot(b.key[:0], prefixRecord, room, uint32(r.Seq%uint64(slots)))
 		b.value = persistence.AppendRecord(b.value[:0], r)
 		b.set(b.key, b.value)
 	}
+}
+
+// inHistory reports whether a history of this size has the message. newest is the seq at its end.
+func inHistory(r *persistence.Record, newest uint64, size int) bool {
+	return r.Seq >= newest || newest-r.Seq < uint64(size)
 }
 
 func (b *batch) putMeta(room persistence.RoomKey, head *persistence.Head) {

@@ -20,10 +20,10 @@
 // # Journal
 //
 // A message changes up to three keys: its slot, a slot for its idempotency key, and the meta. To
-// insert these into Pebble's memtable is the largest cost of a publish, and a busy room overwrites
-// most of them within a second. So a commit writes all its small messages as one value, a journal
-// entry, and keeps them in memory. Later a checkpoint writes only the newest meta and messages of
-// each room, and deletes the entries. This happens
+// insert these into Pebble's memtable takes long, and a busy room soon overwrites most of them. So a
+// commit writes all its small messages as one value, a journal entry, and keeps them in memory.
+// Later a checkpoint writes the idempotency keys, but only the newest meta and messages of each
+// room, and deletes the entries. This happens
 //
 //   - when the journal is full,
 //   - before one of its rooms is read, or gets a write that does not fit the journal (fitsJournal),

@@ -3,6 +3,8 @@ package pebblestore
 import (
 	"bytes"
 	"runtime"
+
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // CleanName is the name of the file that marks the store as closed cleanly.
@@ -41,6 +43,9 @@ func Waiting() int {
 	stacks := make([]byte, 1<<20)
 	return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*Store).snapshotBetweenCommits("))
 }
+
+// JournaledMessages returns how many messages of room the journal has in memory. No commit may run.
+func (s *Store) JournaledMessages(room persistence.RoomKey) int { return len(s.journal.rooms[room].records) }
 
 // Journal returns what the journal has. No commit may run.
 func (s *Store) Journal() (entries, size, rooms int) {

@@ -81,7 +81,7 @@ func (in *Inspection) open(dir string, cfg Config) (err error) {
 // Life returns the life that the store had when it was last open.
 func (in *Inspection) Life() persistence.Life { return in.node.life }
 
-// Format returns the version of the store's format, or 0 for a new store.
+// Format returns the version of the format in which rooms are stored, or 0 for a new store.
 func (in *Inspection) Format() int { return in.node.format }
 
 // Clean reports whether the store was closed cleanly. If so, it keeps its life at the next Open.

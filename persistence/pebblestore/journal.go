@@ -73,8 +73,9 @@ func (j *journal) putEntry(b *batch, changes *pebble.Batch) {
 	b.set(b.key, changes.Repr())
 }
 
-// added is called when the entry from putEntry is durable. It keeps the writes of this entry.
-func (j *journal) added(writes []persistence.Write, p plan, size int) {
+// added is called when the entry from putEntry is durable. It keeps in memory what this entry has of
+// the writes, and no more, so that the size of the entries also limits the memory.
+func (j *journal) added(cfg *Config, writes []persistence.Write, p plan, size int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.entries, j.bytes = j.entries+1, j.bytes+size
@@ -83,7 +84,8 @@ func (j *journal) added(writes []persistence.Write, p plan, size int) {
 	}
 	for i := range writes {
 		w := &writes[i]
-		if p[w.Room].direct {
+		planned := p[w.Room]
+		if planned.direct {
 			continue
 		}
 		room := j.rooms[w.Room]
@@ -91,7 +93,10 @@ func (j *journal) added(writes []persistence.Write, p plan, size int) {
 			room = new(journaledRoom)
 			j.rooms[w.Room] = room
 		}
-		room.head, room.records = w.Head, append(room.records, w.Turn.Records[0])
+		room.head = w.Head
+		if r := &w.Turn.Records[0]; inHistory(r, planned.newest, cfg.history(w.Room)) {
+			room.records = append(room.records, *r)
+		}
 		if w.Turn.Key != nil {
 			room.keys = append(room.keys, w.Turn.Key)
 		}

@@ -162,6 +162,24 @@ func TestJournalIsLimited(t *testing.T) {
 	}
 }
 
+// TestJournalKeepsOnlyWhatItsEntriesHave commits more messages than the history has. The entry leaves
+// out the older ones, so they would use memory without counting for the size of the journal.
+func TestJournalKeepsOnlyWhatItsEntriesHave(t *testing.T) {
+	_, s := journaled(t)
+	defer s.Close()
+	var writes []persistence.Write
+	for seq := uint64(6); seq <= 1000; seq++ {
+		writes = append(writes, testWrite(0, seq))
+	}
+	commit(t, s, writes...)
+	if got, want := s.JournaledMessages(testRoom(0)), 4+10; got != want {
+		t.Errorf("the journal has %d messages in memory, want %d", got, want)
+	}
+	if st := checkRoom(t, s, 0); st.Last.Seq != 1000 {
+		t.Errorf("the room ends at %v, want seq 1000", st.Last)
+	}
+}
+
 // TestOnlyAJournalRaisesTheFormat checks that a release without a journal refuses exactly the stores
 // that it would read wrongly.
 func TestOnlyAJournalRaisesTheFormat(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 //	'r' kind 0x00 name 0x00 slot     a message
 //	's' kind 0x00 name 0x00 item     a stored value
 //
-// A slot and a number have four bytes, a time has eight, all big endian. A base is the first half of an
-// object id, 16 bytes. The key of an item may contain any bytes. Kinds and names have no NUL, so
-// under each prefix, rooms are sorted by kind and name. All metas are next to each other, so that
-// listing the rooms reads only the metas and the fences.
+// A slot and a number have four bytes, a time has eight, all big endian. A base is the first half
+// of an object id, 16 bytes. The key of an item may contain any bytes. Kinds and names have no NUL,
+// so under each prefix, rooms are sorted by kind and name. All metas are next to each other, so
+// that listing the rooms reads only the metas and the fences.
 //
 // Every room that has a turn has a meta. Only such rooms have slots and items. The alarm of a room
 // is stored twice: in the meta and under 'a'. The object id of a room is stored under 'i', unless
