@@ -45,7 +45,9 @@ func Waiting() int {
 }
 
 // JournaledMessages returns how many messages of room the journal has in memory. No commit may run.
-func (s *Store) JournaledMessages(room persistence.RoomKey) int { return len(s.journal.rooms[room].records) }
+func (s *Store) JournaledMessages(room persistence.RoomKey) int {
+	return len(s.journal.rooms[room].records)
+}
 
 // Journal returns what the journal has. No commit may run.
 func (s *Store) Journal() (entries, size, rooms int) {

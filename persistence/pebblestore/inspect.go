@@ -81,7 +81,7 @@ func (in *Inspection) open(dir string, cfg Config) (err error) {
 // Life returns the life that the store had when it was last open.
 func (in *Inspection) Life() persistence.Life { return in.node.life }
 
-// Format returns the version of the format in which rooms are stored, or 0 for a new store.
+// Format returns the version of the store's format, or 0 for a new store.
 func (in *Inspection) Format() int { return in.node.format }
 
 // Clean reports whether the store was closed cleanly. If so, it keeps its life at the next Open.
@@ -128,7 +128,8 @@ func (s *Store) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) e
 
 // WriteBackup writes a backup of all rooms to w, as Store.WriteBackup does.
 func (in *Inspection) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) error {
-	h.Store = backup.Store{Format: in.node.format, Life: in.node.life, Bytes: diskUsage(in.db)}
+	format := min(in.node.format, formatVersion) // a backup has no journal
+	h.Store = backup.Store{Format: format, Life: in.node.life, Bytes: diskUsage(in.db)}
 	if err := writeBackup(ctx, in.view, w, h); err != nil {
 		return fmt.Errorf("back up: %w", err)
 	}

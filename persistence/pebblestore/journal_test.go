@@ -183,16 +183,10 @@ func TestJournalKeepsOnlyWhatItsEntriesHave(t *testing.T) {
 // TestOnlyAJournalRaisesTheFormat checks that a release without a journal refuses exactly the stores
 // that it would read wrongly.
 func TestOnlyAJournalRaisesTheFormat(t *testing.T) {
-	format := func(d *disk) (n int) {
-		raw(t, d.fs.CrashClone(vfs.CrashCloneCfg{}), func(db *pebble.DB) error {
-			value, closer, err := db.Get([]byte(pebblestore.KeyFormat))
-			if err != nil {
-				return err
-			}
-			n, err = strconv.Atoi(string(value))
-			return errors.Join(err, closer.Close())
-		})
-		return n
+	format := func(d *disk) int {
+		in := inspect(t, &disk{fs: d.fs.CrashClone(vfs.CrashCloneCfg{})})
+		defer in.Close()
+		return in.Format()
 	}
 	d, _ := journaled(t)
 	var got []int

@@ -120,7 +120,7 @@ const firstFormatWithIDs = 3
 
 // nodeState is what the store has saved about itself.
 type nodeState struct {
-	format int // of the rooms; 0 for a new store
+	format int // 0 for a new store
 	life   persistence.Life
 }
 
@@ -142,7 +142,6 @@ func readNodeState(r pebble.Reader) (nodeState, error) {
 	if st.format > formatWithJournal {
 		return st, fmt.Errorf("format %d, but this program reads only up to %d: %w", st.format, formatWithJournal, persistence.ErrFormat)
 	}
-	st.format = min(st.format, formatVersion)
 	life, err := get(r, []byte(keyLife))
 	if err != nil {
 		return st, err
