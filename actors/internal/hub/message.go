@@ -48,7 +48,7 @@ type (
 		Lineage persistence.Lineage
 		Past    []uint64             // epochs in which a client may have seen the room empty
 		Last    persistence.Position // position of the newest message
-		History []persistence.Record // oldest first, without holes up to Last
+		History []persistence.Record // oldest first, without gaps, up to Last
 	}
 
 	// Messages are messages that were just committed, in order and without holes.

@@ -21,24 +21,24 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Code says what became of a request.
+// Code is the outcome of a request.
 type Code int32
 
 const (
 	Code_OK              Code = 0
-	Code_OVERLOADED      Code = 1  // refused: too much waits already; may be retried
+	Code_OVERLOADED      Code = 1  // refused: too many requests wait; it may be repeated
 	Code_UNAVAILABLE     Code = 2  // refused: not accepted, and nothing was begun
 	Code_UNKNOWN_OUTCOME Code = 3  // it may have been done or not
 	Code_KEY_CONFLICT    Code = 4  // refused: the idempotency key was used with another body
 	Code_KEYS_EXHAUSTED  Code = 5  // refused: too many keys in too short a time
-	Code_NOT_OWNER       Code = 6  // refused: another node owns the room, or owns it by now
+	Code_NOT_OWNER       Code = 6  // refused: another node owns the room
 	Code_REFUSED         Code = 7  // by the room's code; the answer says why
 	Code_NO_KIND         Code = 8  // refused: the node runs no rooms of that kind
-	Code_NOT_FOUND       Code = 9  // refused: the code answers no calls
+	Code_NOT_FOUND       Code = 9  // refused: the code has no Fetch
 	Code_FAILED          Code = 10 // the code failed, and nothing was done
 	Code_TORN            Code = 11 // refused: replicas of the room are damaged
 	Code_ANSWER_SIZE     Code = 12 // the answer is too large, and nothing was done
-	Code_MALFORMED       Code = 13 // refused: it makes no sense
+	Code_MALFORMED       Code = 13 // refused: the request is not valid
 	Code_NOT_STARTED     Code = 14 // refused: the code could not be started
 	Code_ANSWER_LOST     Code = 15 // it was done, and its answer is not known any more
 )
@@ -336,7 +336,7 @@ type Request_Disconnect struct {
 }
 
 type Request_Find struct {
-	Find *FindRoom `protobuf:"bytes,9,opt,name=find,oneof"` // asks the node, and no room
+	Find *FindRoom `protobuf:"bytes,9,opt,name=find,oneof"` // the node answers it, not a room
 }
 
 type Request_Admit struct {
@@ -539,7 +539,7 @@ func (*Answer_Disconnected) isAnswer_Kind() {}
 
 func (*Answer_Found) isAnswer_Kind() {}
 
-// Refusal is what the code of a room answered instead of doing what was asked.
+// Refusal says why the code of a room has refused a request.
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Status        uint32                 `protobuf:"varint,1,opt,name=status" json:"status,omitempty"`  // of HTTP
@@ -609,9 +609,9 @@ type Publish struct {
 	Key           string                 `protobuf:"bytes,4,opt,name=key" json:"key,omitempty"`              // Idempotency-Key; empty for none
 	Client        string                 `protobuf:"bytes,5,opt,name=client" json:"client,omitempty"`        // only streams of this client get it; empty for all
 	User          string                 `protobuf:"bytes,6,opt,name=user" json:"user,omitempty"`            // only streams of this user get it; empty for all
-	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`          // 16 bytes that name the request if it is made again; empty for none
-	Source        string                 `protobuf:"bytes,8,opt,name=source" json:"source,omitempty"`        // what the message was read from; empty for nothing
-	Offset        uint64                 `protobuf:"varint,9,opt,name=offset" json:"offset,omitempty"`       // its place there
+	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`          // 16 bytes that identify the request if it is repeated; empty for none
+	Source        string                 `protobuf:"bytes,8,opt,name=source" json:"source,omitempty"`        // where the message was read, such as a partition; may be empty
+	Offset        uint64                 `protobuf:"varint,9,opt,name=offset" json:"offset,omitempty"`       // its offset in the source
 	Publisher     string                 `protobuf:"bytes,10,opt,name=publisher" json:"publisher,omitempty"` // the user who publishes; empty if unknown
 	Address       string                 `protobuf:"bytes,11,opt,name=address" json:"address,omitempty"`     // the publisher's IP address; empty if unknown
 	unknownFields protoimpl.UnknownFields
@@ -725,18 +725,18 @@ func (x *Publish) GetAddress() string {
 	return ""
 }
 
-// Receipt says what became of a message.
+// Receipt is the result of a Publish.
 type Receipt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            *Position              `protobuf:"bytes,1,opt,name=id" json:"id,omitempty"`     // none for a message to one client, and for one that was dropped
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data" json:"data,omitempty"` // as delivered
 	Durability    string                 `protobuf:"bytes,3,opt,name=durability" json:"durability,omitempty"`
 	Copies        int64                  `protobuf:"zigzag64,4,opt,name=copies" json:"copies,omitempty"` // replicas that hold the message
-	Of            int64                  `protobuf:"zigzag64,5,opt,name=of" json:"of,omitempty"`         // replicas that should
+	Of            int64                  `protobuf:"zigzag64,5,opt,name=of" json:"of,omitempty"`         // replicas that should hold it
 	Subscribers   int64                  `protobuf:"zigzag64,6,opt,name=subscribers" json:"subscribers,omitempty"`
 	Duplicate     bool                   `protobuf:"varint,7,opt,name=duplicate" json:"duplicate,omitempty"`
 	Answer        []byte                 `protobuf:"bytes,8,opt,name=answer" json:"answer,omitempty"`    // of the room's code
-	Dropped       bool                   `protobuf:"varint,9,opt,name=dropped" json:"dropped,omitempty"` // the room's code passed it on to nobody
+	Dropped       bool                   `protobuf:"varint,9,opt,name=dropped" json:"dropped,omitempty"` // the room's code has dropped the message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -845,7 +845,7 @@ type Call struct {
 	Key           string                 `protobuf:"bytes,6,opt,name=key" json:"key,omitempty"`       // Idempotency-Key; empty for none
 	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`   // as in Publish
 	Caller        string                 `protobuf:"bytes,8,opt,name=caller" json:"caller,omitempty"` // object id of the room that calls; empty for none
-	Hops          uint64                 `protobuf:"varint,9,opt,name=hops" json:"hops,omitempty"`    // calls from room to room that led to this one, and this one
+	Hops          uint64                 `protobuf:"varint,9,opt,name=hops" json:"hops,omitempty"`    // length of the chain of calls between rooms, including this one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1117,7 +1117,7 @@ func (x *Admit) GetRetry() []byte {
 	return nil
 }
 
-// CreateRoom asks that the room be on disk, so that it is found by its object id.
+// CreateRoom writes the room to disk, so that it can be found by its object id.
 type CreateRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1571,7 +1571,7 @@ func (x *Subscribers) GetTotal() int64 {
 	return 0
 }
 
-// Disconnect asks that the streams of a client be ended.
+// Disconnect ends the streams of a client.
 type Disconnect struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Client        string                 `protobuf:"bytes,1,opt,name=client" json:"client,omitempty"`
@@ -1766,13 +1766,13 @@ func (*FromHub_Detach) isFromHub_Kind() {}
 
 func (*FromHub_Streams) isFromHub_Kind() {}
 
-// Attach asks for the room's messages from now on. It is answered, in order with them, by
-// Attached.
+// Attach asks for the room's messages from now on. The answer is Attached, which is sent in order
+// with the messages.
 type Attach struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Have          *Position              `protobuf:"bytes,1,opt,name=have" json:"have,omitempty"`      // the newest message that the node has; means something if it is known
+	Have          *Position              `protobuf:"bytes,1,opt,name=have" json:"have,omitempty"`      // the newest message that the node has; only valid with known
 	Known         bool                   `protobuf:"varint,2,opt,name=known" json:"known,omitempty"`   // the node was attached before
-	Number        uint64                 `protobuf:"varint,3,opt,name=number" json:"number,omitempty"` // of the question; the answer repeats it
+	Number        uint64                 `protobuf:"varint,3,opt,name=number" json:"number,omitempty"` // of the request; the answer repeats it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1864,14 +1864,14 @@ func (*Detach) Descriptor() ([]byte, []int) {
 	return file_rpc_proto_rawDescGZIP(), []int{22}
 }
 
-// StreamChanges tells which streams came and went at the node.
+// StreamChanges reports which streams were opened and closed at the node.
 type StreamChanges struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Joins         []*Subscriber          `protobuf:"bytes,1,rep,name=joins" json:"joins,omitempty"`
 	Leaves        []uint64               `protobuf:"varint,2,rep,packed,name=leaves" json:"leaves,omitempty"`
-	All           bool                   `protobuf:"varint,3,opt,name=all" json:"all,omitempty"`     // joins are all streams there are
-	Watch         bool                   `protobuf:"varint,4,opt,name=watch" json:"watch,omitempty"` // the node is to be sent Presence from now on
-	List          bool                   `protobuf:"varint,5,opt,name=list" json:"list,omitempty"`   // and now one with everybody
+	All           bool                   `protobuf:"varint,3,opt,name=all" json:"all,omitempty"`     // joins has all open streams
+	Watch         bool                   `protobuf:"varint,4,opt,name=watch" json:"watch,omitempty"` // the node wants Presence from now on
+	List          bool                   `protobuf:"varint,5,opt,name=list" json:"list,omitempty"`   // the node wants a Presence with all subscribers now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2114,10 +2114,10 @@ func (*FromOwner_Erase) isFromOwner_Kind() {}
 type Attached struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Lineage       []*Span                `protobuf:"bytes,1,rep,name=lineage" json:"lineage,omitempty"`
-	Past          []uint64               `protobuf:"varint,2,rep,packed,name=past" json:"past,omitempty"` // earlier incarnations of the room, oldest first
+	Past          []uint64               `protobuf:"varint,2,rep,packed,name=past" json:"past,omitempty"` // epochs in which a client may have seen the room empty
 	Last          *Position              `protobuf:"bytes,3,opt,name=last" json:"last,omitempty"`
 	History       []*Record              `protobuf:"bytes,4,rep,name=history" json:"history,omitempty"`
-	Number        uint64                 `protobuf:"varint,5,opt,name=number" json:"number,omitempty"` // of the question
+	Number        uint64                 `protobuf:"varint,5,opt,name=number" json:"number,omitempty"` // of the request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2187,7 +2187,7 @@ func (x *Attached) GetNumber() uint64 {
 	return 0
 }
 
-// Messages were just committed. They are in order, without holes.
+// Messages were just committed. They are in order, without gaps.
 type Messages struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       []*Record              `protobuf:"bytes,1,rep,name=records" json:"records,omitempty"`
@@ -2232,7 +2232,7 @@ func (x *Messages) GetRecords() []*Record {
 	return nil
 }
 
-// Erase tells that messages were erased: their places in the order stay.
+// Erase reports that messages were erased. They keep their positions.
 type Erase struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Through       uint64                 `protobuf:"varint,1,opt,name=through" json:"through,omitempty"`  // all up to this seq
@@ -2285,7 +2285,7 @@ func (x *Erase) GetSeqs() []uint64 {
 	return nil
 }
 
-// Transient is an event that has no place in the order: for everybody unless it names somebody.
+// Transient is an event without a position. If it has no recipients, it is for all streams.
 type Transient struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Event         string                 `protobuf:"bytes,1,opt,name=event" json:"event,omitempty"`
@@ -2500,13 +2500,13 @@ func (x *Recipients) GetAllButAt() string {
 	return ""
 }
 
-// Presence tells who is in the room, at all nodes.
+// Presence reports who is in the room, at all nodes.
 type Presence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Change        Presence_Change        `protobuf:"varint,1,opt,name=change,enum=parlor.rpc.Presence_Change" json:"change,omitempty"`
 	Subscribers   []*Subscriber          `protobuf:"bytes,2,rep,name=subscribers" json:"subscribers,omitempty"`
 	Count         int64                  `protobuf:"zigzag64,3,opt,name=count" json:"count,omitempty"` // streams in the room
-	More          bool                   `protobuf:"varint,4,opt,name=more" json:"more,omitempty"`     // a list that is not complete
+	More          bool                   `protobuf:"varint,4,opt,name=more" json:"more,omitempty"`     // the list is not complete
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2569,7 +2569,7 @@ func (x *Presence) GetMore() bool {
 	return false
 }
 
-// Lost tells that the sender does not own the room any more, or cannot serve it.
+// Lost reports that the sender does not own the room any more, or cannot serve it.
 type Lost struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3799,7 +3799,7 @@ func (x *Transfer) GetDigest() []byte {
 	return nil
 }
 
-// Adopt asks a node to make rooms safe that it is to own under a new ring.
+// Adopt asks the new owner of rooms to replicate them under a new ring.
 type Adopt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ring          uint64                 `protobuf:"varint,1,opt,name=ring" json:"ring,omitempty"`
@@ -3904,7 +3904,7 @@ func (x *Adopted) GetRooms() []*RoomKey {
 	return nil
 }
 
-// Pull asks for replicas of the rooms that the sender is to hold under a new ring.
+// Pull asks for replicas of the rooms that the sender has to hold under a new ring.
 type Pull struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ring          uint64                 `protobuf:"varint,1,opt,name=ring" json:"ring,omitempty"`
@@ -3994,7 +3994,7 @@ type Pulled struct {
 	Ring          uint64                 `protobuf:"varint,1,opt,name=ring" json:"ring,omitempty"`
 	Replicas      []*Replicate           `protobuf:"bytes,2,rep,name=replicas" json:"replicas,omitempty"`
 	After         *RoomKey               `protobuf:"bytes,3,opt,name=after" json:"after,omitempty"`    // as in Pull
-	Next          *RoomKey               `protobuf:"bytes,4,opt,name=next" json:"next,omitempty"`      // what to ask after next; none if these were the last
+	Next          *RoomKey               `protobuf:"bytes,4,opt,name=next" json:"next,omitempty"`      // the value of after for the next Pull; none if these were the last
 	Number        uint64                 `protobuf:"varint,5,opt,name=number" json:"number,omitempty"` // of the request; 0 from older nodes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4067,9 +4067,9 @@ func (x *Pulled) GetNumber() uint64 {
 
 type Contact struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hears         bool                   `protobuf:"varint,1,opt,name=hears" json:"hears,omitempty"`    // the sender hears the receiver
+	Hears         bool                   `protobuf:"varint,1,opt,name=hears" json:"hears,omitempty"`    // the sender gets the receiver's heartbeats
 	Reaches       []string               `protobuf:"bytes,2,rep,name=reaches" json:"reaches,omitempty"` // other nodes that the sender reaches
-	Kinds         []string               `protobuf:"bytes,3,rep,name=kinds" json:"kinds,omitempty"`     // of rooms that its program has; none if it does not tell
+	Kinds         []string               `protobuf:"bytes,3,rep,name=kinds" json:"kinds,omitempty"`     // of rooms that its program has; none if it does not send them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4776,7 +4776,7 @@ type Snapshot struct {
 	Bytes         uint64                 `protobuf:"varint,7,opt,name=bytes" json:"bytes,omitempty"`
 	History       []*Record              `protobuf:"bytes,8,rep,name=history" json:"history,omitempty"`
 	Keys          []*KeyEntry            `protobuf:"bytes,9,rep,name=keys" json:"keys,omitempty"`
-	Storage       [][]byte               `protobuf:"bytes,10,rep,name=storage" json:"storage,omitempty"` // each an encoded Items, so that a large one is unpacked part by part
+	Storage       [][]byte               `protobuf:"bytes,10,rep,name=storage" json:"storage,omitempty"` // encoded Items, so that a large storage is decoded part by part
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
