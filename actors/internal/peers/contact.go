@@ -117,11 +117,14 @@ func (p *Peers) SendHeartbeats() {
 
 // findRelaysLocked finds relays for the nodes that this one does not reach directly. A relay is a
 // node that this one reaches, and that reaches the other.
+//
+// A new contact first gets time to answer. Otherwise its streams would begin at a relay and end a
+// moment later, and events for single clients that are sent in that moment would be lost.
 func (p *Peers) findRelaysLocked(reached []string) map[string]string {
 	relays := make(map[string]string)
 	for name, c := range p.contacts {
 		c.relay = ""
-		if slices.Contains(reached, name) {
+		if time.Since(c.mutual) < contactWithin { // reached, or new
 			continue
 		}
 		if i := slices.IndexFunc(reached, func(by string) bool { return slices.Contains(p.contacts[by].reaches, name) }); i >= 0 {
