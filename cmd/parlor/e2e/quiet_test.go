@@ -66,15 +66,15 @@ func TestTargeted(t *testing.T) {
 	mine.Event()
 	other.Event()
 	first := s.Publish("a", `{"n":1}`)
+	mine.Want(first) // a message for one client may overtake it
 	r, err := s.TryPublish("room=a&client=me&event=direct", "", `{"n":"psst"}`)
 	if err != nil || r.ID != "" || r.Subscribers != 1 {
 		t.Fatalf("publish to one client: got %+v, %v, want one subscriber and no id", r, err)
 	}
-	second := s.Publish("a", `{"n":2}`)
-	mine.Want(first)
 	if e := mine.Message(); e.Name != "direct" || e.ID != "" || string(e.Data) != string(r.Data) {
 		t.Errorf("got %s %q %s, want direct %s without an id", e.Name, e.ID, e.Data, r.Data)
 	}
+	second := s.Publish("a", `{"n":2}`)
 	mine.Want(second)
 	other.Want(first)
 	other.Want(second)
