@@ -33,7 +33,7 @@ func (s *Store) Commit(writes []persistence.Write) error {
 }
 
 func (s *Store) commitLocked(writes []persistence.Write, plan plan) error {
-	if s.journal.blocks(plan) {
+	if s.journal.needsCheckpoint(plan) {
 		if err := s.checkpointLocked(); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (s *Store) commitLocked(writes []persistence.Write, plan plan) error {
 	if err := b.commit(s.sync); err != nil {
 		return err
 	}
-	s.journal.added(&s.cfg, writes, plan, entry.changes.Len())
+	s.journal.remember(&s.cfg, writes, plan, entry.changes.Len())
 	return nil
 }
 

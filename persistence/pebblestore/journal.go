@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// If the journal has so many bytes or rooms, the next commit makes a checkpoint first. These
-	// limits keep a checkpoint as short as a few milliseconds.
+	// If the journal has this many bytes or rooms, the next commit makes a checkpoint first. With
+	// these limits, a checkpoint takes only a few milliseconds.
 	maxJournalBytes = 1 << 20
 	maxJournalRooms = 400
 	// maxJournaledData is the size of the largest message that is written to the journal. For a
@@ -21,16 +21,16 @@ const (
 )
 
 // journal has the turns that are durable in journal entries, but are not in the slots of their rooms
-// yet. The package comment explains why. To use it, the caller locks Store.writing, except for has.
+// yet. The package comment explains why. All methods except has need Store.writing.
 type journal struct {
 	entries uint32 // they have the numbers from 0 to entries-1
 	bytes   int    // of the entries
 
-	mu    sync.Mutex // for has, and to change the map
+	mu    sync.Mutex // locked by has, and while the map is changed
 	rooms map[persistence.RoomKey]*journaledRoom
 }
 
-// journaledRoom is what the journal has of one room.
+// journaledRoom has one room's turns in the journal.
 type journaledRoom struct {
 	head    persistence.Head
 	records []persistence.Record
@@ -53,9 +53,9 @@ func (j *journal) has(room persistence.RoomKey) bool {
 	return j.rooms[room] != nil
 }
 
-// blocks reports whether a commit with this plan needs a checkpoint first: the journal is full, or
-// it has older turns of a room to which the commit writes directly.
-func (j *journal) blocks(p plan) bool {
+// needsCheckpoint reports whether a checkpoint has to come before a commit with this plan: the
+// journal is full, or it has older turns of a room to which the commit writes directly.
+func (j *journal) needsCheckpoint(p plan) bool {
 	for room, r := range p {
 		if r.direct && j.rooms[room] != nil {
 			return true
@@ -73,9 +73,9 @@ func (j *journal) putEntry(b *batch, changes *pebble.Batch) {
 	b.set(b.key, changes.Repr())
 }
 
-// added is called when the entry from putEntry is durable. It keeps in memory what this entry has of
-// the writes, and no more, so that the size of the entries also limits the memory.
-func (j *journal) added(cfg *Config, writes []persistence.Write, p plan, size int) {
+// remember keeps the turns of an entry in memory, after the entry has become durable. It leaves out
+// the same old messages as the entry, so that the size of the entries also limits the memory.
+func (j *journal) remember(cfg *Config, writes []persistence.Write, p plan, size int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.entries, j.bytes = j.entries+1, j.bytes+size

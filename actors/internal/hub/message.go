@@ -51,7 +51,7 @@ type (
 		History []persistence.Record // oldest first, without gaps, up to Last
 	}
 
-	// Messages are messages that were just committed, in order and without holes.
+	// Messages are messages that were just committed, in order and without gaps.
 	Messages []persistence.Record
 
 	// Transient is an event without an id. The room does not keep it, so a client that was away misses it.

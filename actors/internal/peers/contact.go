@@ -119,7 +119,7 @@ func (p *Peers) SendHeartbeats() {
 // node that this one reaches, and that reaches the other.
 //
 // A new contact first gets time to answer. Otherwise its streams would begin at a relay and end a
-// moment later, and events for single clients that are sent in that moment would be lost.
+// moment later, and an event for one client would be lost if it were sent in that moment.
 func (p *Peers) findRelaysLocked(reached []string) map[string]string {
 	relays := make(map[string]string)
 	for name, c := range p.contacts {

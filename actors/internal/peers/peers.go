@@ -133,10 +133,10 @@ func (p *Peers) send(node, service string, m proto.Message) {
 
 // encode returns a message as a stream sends it. The result must not be changed.
 func encode(number uint64, m proto.Message) remoting.Message {
-	return remoting.Message{Number: number, Payload: mustEncode(rpc.Marshal(m))}
+	return remoting.Message{Number: number, Payload: payloadOrPanic(rpc.Marshal(m))}
 }
 
-func mustEncode(payload []byte, err error) []byte {
+func payloadOrPanic(payload []byte, err error) []byte {
 	if err != nil {
 		panic("peers: message not encoded: " + err.Error()) // only possible above 2 GiB
 	}

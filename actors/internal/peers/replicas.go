@@ -21,6 +21,7 @@ type aboutRoom struct {
 
 // Replicate sends a message from one replica of a room to others. The message may be lost.
 func (p *Peers) Replicate(nodes []string, room persistence.RoomKey, m replication.Message) {
+	// To encode a large storage takes long, so that is left to the sender of large messages.
 	if storageIn(m).Bytes() <= largeBytes && p.sendIfSmall(nodes, encodeReplicate(room, m)) {
 		return
 	}
@@ -30,7 +31,7 @@ func (p *Peers) Replicate(nodes []string, room persistence.RoomKey, m replicatio
 }
 
 func encodeReplicate(room persistence.RoomKey, m replication.Message) remoting.Message {
-	return remoting.Message{Payload: mustEncode(rpc.MarshalReplicate(room, m))}
+	return remoting.Message{Payload: payloadOrPanic(rpc.MarshalReplicate(room, m))}
 }
 
 // SendReplicas sends a message about replicas, which may be large. The message may be lost.

@@ -234,7 +234,7 @@ func (r *room) handleRequest(m message, req *rpc.Request) {
 	}
 }
 
-// answerAtOnce does a request that needs no turn.
+// answerAtOnce handles a request that needs no turn, and returns the answer.
 func (r *room) answerAtOnce(req *rpc.Request) *rpc.Answer {
 	answer := new(rpc.Answer)
 	switch k := req.Kind.(type) {

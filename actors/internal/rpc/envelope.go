@@ -7,8 +7,8 @@ import (
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// envelope is a ToReplica with a Replicate in it, in one piece of memory. Each publish needs seven
-// of them, so they are used again.
+// envelope is a ToReplica with a Replicate in it, in one piece of memory. Each publish needs
+// several of them, so they are used again.
 type envelope struct {
 	outer     ToReplica
 	kind      ToReplica_Replicate
@@ -39,8 +39,8 @@ func MarshalReplicate(room persistence.RoomKey, m replication.Message) ([]byte, 
 	return Marshal(&e.outer)
 }
 
-// UnmarshalReplicate decodes a ToReplica. If that is not a message of package replication, the only
-// result is other.
+// UnmarshalReplicate decodes a ToReplica. If it has no Replicate in it, but another kind of message,
+// then that is returned as other, and room and m are zero.
 func UnmarshalReplicate(b []byte) (room persistence.RoomKey, m replication.Message, other *ToReplica, err error) {
 	e := envelopes.Get().(*envelope).link()
 	defer e.release()

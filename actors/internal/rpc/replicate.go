@@ -20,6 +20,7 @@ func ReplicateOf(room persistence.RoomKey, m replication.Message) *Replicate {
 	return &e.replicate
 }
 
+// fill converts the message into the envelope, whose parts must be linked.
 func (e *envelope) fill(room persistence.RoomKey, m replication.Message) {
 	r := &e.replicate
 	e.room = RoomKey{Kind: room.Kind, Name: room.Name}
@@ -130,7 +131,7 @@ func (r *Replicate) Message() (replication.Message, error) {
 	return nil, ErrUnknown
 }
 
-// ToReplicaOf puts a message for a node with replicas into its envelope.
+// ToReplicaOf wraps a message about rooms that move between nodes in a ToReplica.
 func ToReplicaOf(m proto.Message) *ToReplica {
 	switch m := m.(type) {
 	case *Adopt:
