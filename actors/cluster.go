@@ -183,8 +183,9 @@ func (c *clustered) sendHeartbeats() {
 // connectWithin is how many checks a new node has to get connected before it is reported.
 const connectWithin = 5
 
-// reportUnconnected logs nodes that are there but have no connection to this one. Before says for
-// how many checks that has been so, and so does the result. It is called once a second.
+// reportUnconnected logs members that are alive but have had no connection to this node for more than
+// connectWithin checks. It is called once a second. It returns, for each unconnected member, the number
+// of checks in a row that found no connection. The caller passes that result to the next call as before.
 func (c *clustered) reportUnconnected(before map[string]int) map[string]int {
 	routes, now := c.peers.Routes(), map[string]int{}
 	for _, m := range c.members.Members() {

@@ -87,8 +87,8 @@ func (f *Feed) Close(complete bool) {
 	}
 }
 
-// feedEnd is how long Feed.Close waits until the streams are sent everything. The clients of others
-// come back for the rest.
+// feedEnd is how long Feed.Close waits for all data to be sent to the streams. A stream that still
+// lacks data after this time is closed too, and its client has to reconnect to read the rest.
 const feedEnd = time.Second
 
 // feedStream is an open stream of a feed.

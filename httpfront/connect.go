@@ -349,7 +349,9 @@ type headKey struct {
 	contentType string
 	origin      string // an allowed origin, or empty
 	chunked     bool   // the client speaks HTTP/1.1; to others, the end of the connection ends the body
-	closes      bool   // the head says so; that of a room's stream to HTTP/1.1 says keep-alive, as documented
+	// closes is true if the head has "Connection: close". Otherwise the head has "Connection: keep-alive",
+	// which is what a client with HTTP/1.1 gets for a room's stream.
+	closes bool
 }
 
 func (sh *streamHeads) key(rq *request, contentType string) headKey {

@@ -54,8 +54,9 @@ func (c cors) match(origin []byte) string {
 	return ""
 }
 
-// headers returns the CORS headers for an origin that match returned. Only listed origins may send
-// cookies and other credentials.
+// headers returns the CORS headers of an answer. The argument is the result of match: the request's
+// origin if the list allows that origin, and otherwise "". Only listed origins may send cookies and
+// other credentials.
 func (c cors) headers(origin string) []header {
 	if c.origins == nil {
 		return []header{{fasthttp.HeaderAccessControlAllowOrigin, anyOrigin}}

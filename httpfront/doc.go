@@ -5,6 +5,10 @@
 // connection from the HTTP server and passes it to the rooms' Stream, together with the
 // response head. After that it neither reads nor writes the connection.
 //
+// A reader of a durable stream with live=sse is different. The package itself writes the
+// old data to the connection (durablelive.go). When the reader has caught up, the package
+// passes the connection to an actors.Feed, which sends the new data.
+//
 // A program can add routes of its own with Config.Routes. Page, EventStream, Fetch and
 // HTTP make the handlers.
 //

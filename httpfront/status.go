@@ -133,7 +133,8 @@ func (s *statusAPI) kafkaStatus(rq *request) error {
 }
 
 // ready returns the answer to GET /ready, or a refusal while load balancers should send nothing to this
-// node. Messages that wait for other systems are shown, but publishing works without these systems.
+// node. The answer also shows how many messages wait for Kafka or a webhook. A failure of these sinks
+// does not make the node unready, because clients can publish without them.
 func (s *statusAPI) ready() ([]byte, error) {
 	if why := s.notReady.Load(); why != nil {
 		return nil, errNotReady.withMessage(*why)

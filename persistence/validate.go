@@ -128,7 +128,7 @@ func (l Lineage) valid() bool {
 // Check returns an error if the turn exceeds a limit or is inconsistent.
 func (t *Turn) Check() error {
 	if len(t.Records) > MaxTurnRecords {
-		return fmt.Errorf("turn of %d records", len(t.Records))
+		return fmt.Errorf("the turn has %d records, but may have at most %d", len(t.Records), MaxTurnRecords)
 	}
 	for i := range t.Records {
 		r := &t.Records[i]

@@ -146,7 +146,7 @@ func duration(least, most time.Duration) parser[time.Duration] {
 func intervalOrZero(value string) (time.Duration, error) {
 	d, err := cli.ParseDuration(value)
 	if err == nil && d != 0 && (d < minInterval || d > maxInterval) {
-		err = fmt.Errorf("%s is not 0 or from %s to %s", d, minInterval, maxInterval)
+		err = fmt.Errorf("%s is out of range: use a duration from %s to %s, or 0 for none", d, minInterval, maxInterval)
 	}
 	return d, err
 }

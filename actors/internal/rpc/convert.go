@@ -142,7 +142,8 @@ func (m *Turn) turn() persistence.Turn {
 // partBytes is about how many bytes of a snapshot's storage are encoded and decoded at a time.
 const partBytes = 64 << 10
 
-// snapshotOf returns the message for all that a replica has, or nil if it has nothing.
+// snapshotOf converts a snapshot, which is the whole state of a replica, to the message that is sent to
+// other nodes. It returns nil if the replica has no turn yet.
 func snapshotOf(c *persistence.Snapshot) *Snapshot {
 	if c.Turn == 0 {
 		return nil

@@ -8,7 +8,8 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// observeReplicas adds what the disks hold to the logs, and checks that enough replicas are equal.
+// observeReplicas adds the messages that were found on the nodes' disks to the checker's log of each
+// room. It also checks that enough replicas of each room are equal.
 func (c *checker) observeReplicas() {
 	if _, ok := c.h.At(history.Collected); !ok {
 		return // the disks were not read, or not all of them
