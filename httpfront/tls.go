@@ -218,8 +218,10 @@ func copyBody(w http.ResponseWriter, body io.Reader, buffer *bufio.Reader) error
 	part := make([]byte, 2<<10)
 	for {
 		n, err := body.Read(part)
-		if _, failed := w.Write(part[:n]); failed != nil {
-			return failed
+		if n > 0 { // after a 204 or 304, even a write of no bytes fails
+			if _, failed := w.Write(part[:n]); failed != nil {
+				return failed
+			}
 		}
 		if err == io.EOF {
 			return nil

@@ -14,13 +14,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/certs"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
 // startTLS serves real rooms over HTTPS. It returns the URL, and a function that makes clients for
 // HTTP/1.1 or HTTP/2.
-func startTLS(t *testing.T) (url string, client func(http2 bool) *http.Client) {
+func startTLS(t *testing.T, tweak ...func(*httpfront.Config)) (url string, client func(http2 bool) *http.Client) {
 	t.Helper()
 	authority, err := certs.NewAuthority(time.Now(), time.Hour)
 	if err != nil {
@@ -41,7 +42,11 @@ func startTLS(t *testing.T) (url string, client func(http2 bool) *http.Client) {
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(authorityPEM)
 
-	srv, err := httpfront.New(httpfront.Default(), realRooms{openSystem(t)})
+	cfg := httpfront.Default()
+	for _, f := range tweak {
+		f(&cfg)
+	}
+	srv, err := httpfront.New(cfg, realRooms{openSystem(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,6 +152,37 @@ func TestHTTP2AnswersAlike(t *testing.T) {
 		}
 		if answers[0] != answers[1] {
 			t.Errorf("%s %s:\nHTTP/1.1 %s\nHTTP/2   %s", c.method, c.path, answers[0], answers[1])
+		}
+	}
+}
+
+// TestHTTP2AnswerWithoutBody checks that the statuses which can't have a body arrive, and do not reset
+// the stream: that of a preflight, and those of a program.
+func TestHTTP2AnswerWithoutBody(t *testing.T) {
+	url, client := startTLS(t, func(c *httpfront.Config) {
+		for _, status := range []int{http.StatusNoContent, http.StatusNotModified} {
+			c.Routes = append(c.Routes, httpfront.Route{
+				Method: "GET", Pattern: fmt.Sprint("/", status),
+				Handler: httpfront.Fetch(func(*httpfront.Request) (actors.Call, error) { return actors.Call{}, httpfront.Status(status, "", nil) }),
+			})
+		}
+	})
+	for _, c := range []struct {
+		method, path string
+		want         int
+	}{{"OPTIONS", "/broadcast", 204}, {"GET", "/204", 204}, {"GET", "/304", 304}} {
+		req, err := http.NewRequest(c.method, url+c.path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := client(true).Do(req)
+		if err != nil {
+			t.Fatalf("%s %s: %v, want status %d", c.method, c.path, err, c.want)
+		}
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if resp.StatusCode != c.want || len(body) > 0 || err != nil {
+			t.Errorf("%s %s: %s with %q, %v, want status %d and no body", c.method, c.path, resp.Status, body, err, c.want)
 		}
 	}
 }
