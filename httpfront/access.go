@@ -159,13 +159,13 @@ func accessRefused(c *auth.Claims) error {
 	return errForbidden
 }
 
-// authorizeAdmin checks a request to the admin address as a route of the public address with the
-// Right Everything would.
-func (az *authorizer) authorizeAdmin(r *http.Request) error {
+// authorizeBackup checks a request for a backup. A backup has the rooms of all kinds, private ones
+// included, and the key that signs webhooks. So the token has to allow everything.
+func (az *authorizer) authorizeBackup(r *http.Request) error {
 	if az.verifier == nil {
 		return nil
 	}
-	rq := &request{needs: Everything}
+	var claims *auth.Claims
 	for _, value := range r.Header.Values("Authorization") {
 		if isOtherScheme([]byte(value)) {
 			continue
@@ -174,11 +174,17 @@ func (az *authorizer) authorizeAdmin(r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		if rq.claims, err = az.verifier.Verify(token, time.Now()); err != nil {
+		if claims, err = az.verifier.Verify(token, time.Now()); err != nil {
 			return err
 		}
 	}
-	return az.authorizeRoute(rq)
+	switch {
+	case claims == nil && az.anonymous != AnonymousAll:
+		return errTokenMissing
+	case claims != nil && !claims.Unlimited():
+		return errForbidden.withMessage("A backup needs a token that allows everything: parlor token --kind '*' --subscribe '*' --publish '*'.")
+	}
+	return nil
 }
 
 // header returns the headers for the room or program that answers the request. If the server

@@ -211,7 +211,7 @@ func (a *Admin) backup(stopping context.Context) http.HandlerFunc {
 	s := a.server
 	var running sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.auth.authorizeAdmin(r); err != nil {
+		if err := s.auth.authorizeBackup(r); err != nil {
 			refuseAdmin(w, err)
 			return
 		}

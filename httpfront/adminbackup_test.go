@@ -40,23 +40,28 @@ func getBackup(t *testing.T, addr, token string) (status int, body string, err e
 	return resp.StatusCode, string(all), err
 }
 
-// TestBackupNeedsRights checks that a backup requires the rights for all its rooms.
+// TestBackupNeedsRights checks that a backup requires all rights for all kinds of rooms.
 func TestBackupNeedsRights(t *testing.T) {
 	s := newSigner(t)
 	guarded, _ := start(t, &fakeRooms{}, s.guard, backupOf(wholeBackup))
 	open, _ := start(t, &fakeRooms{}, backupOf(wholeBackup))
 	without, _ := start(t, &fakeRooms{})
+	all := []string{"*"}
 	for name, tc := range map[string]struct {
 		server *httpfront.Server
 		token  string
 		want   int
 	}{
-		"no tokens":            {open, "", 200},
-		"nobody":               {guarded, "", 401},
-		"a token of no use":    {guarded, "eyJ.e30.x", 401},
-		"a listener":           {guarded, s.token(grants(claimSet{"subscribe": []string{"mine"}})), 403},
-		"an operator":          {guarded, s.token(grants(everything())), 200},
-		"a server without one": {without, "", 404},
+		"no tokens":                {open, "", 200},
+		"nobody":                   {guarded, "", 401},
+		"a token of no use":        {guarded, "eyJ.e30.x", 401},
+		"a listener":               {guarded, s.token(grants(claimSet{"subscribe": []string{"mine"}})), 403},
+		"a listener to all":        {guarded, s.token(grants(claimSet{"subscribe": all})), 403},
+		"a listener to all kinds":  {guarded, s.token(grants(claimSet{"subscribe": all, "kinds": all})), 403},
+		"a publisher to all kinds": {guarded, s.token(grants(claimSet{"publish": all, "kinds": all})), 403},
+		"all rights of two kinds":  {guarded, s.token(grants(claimSet{"subscribe": all, "publish": all, "kinds": []string{"room", "durable.stream"}})), 403},
+		"an operator":              {guarded, s.token(grants(everything())), 200},
+		"a server without one":     {without, "", 404},
 	} {
 		status, body, err := getBackup(t, startAdmin(t, tc.server, nil), tc.token)
 		if status != tc.want || err != nil || (body == "all rooms") != (tc.want == 200) {

@@ -94,6 +94,12 @@ func (c *Claims) All() bool {
 	return c.reaches(actors.DefaultKind) && slices.Contains(c.Subscribe, "*")
 }
 
+// Unlimited reports whether the client may subscribe and publish to every room of every kind. Only
+// such clients get a backup.
+func (c *Claims) Unlimited() bool {
+	return slices.Contains(c.Kinds, "*") && slices.Contains(c.Subscribe, "*") && slices.Contains(c.Publish, "*")
+}
+
 // reaches reports whether the grants include rooms of that kind.
 func (c *Claims) reaches(kind string) bool {
 	if c.Kinds == nil {
