@@ -20,6 +20,10 @@ type Publication struct {
 	Client  string // unless empty, only streams with this client id get it, and it is not kept
 	User    string // the same for the streams of a user; only one of both may be set
 
+	// KeyOwner says whose Key it is, such as a user's name. The same Key of another owner is another
+	// request. A Key without an owner is everybody's. KeyOwner has at most MaxKeyOwnerLen bytes.
+	KeyOwner string
+
 	// Publisher is the user who publishes, and Address the IP address of the client. Only the code of
 	// the room sees them. Each has at most MaxUserLen bytes, and may be empty.
 	Publisher string
@@ -35,6 +39,9 @@ type Publication struct {
 
 // MaxKeyLen is the longest Idempotency-Key, in bytes.
 const MaxKeyLen = 255
+
+// MaxKeyOwnerLen is the longest owner of an Idempotency-Key, in bytes.
+const MaxKeyOwnerLen = MaxHeader
 
 // Receipt says what became of a Publication.
 type Receipt struct {

@@ -40,7 +40,8 @@ func (s *System) Timeout(kind string) time.Duration {
 // After any other error, such as a *Refusal, it has not been published.
 func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
 	switch {
-	case len(p.User) > MaxUserLen || p.User != "" && p.Client != "" || max(len(p.Publisher), len(p.Address)) > MaxUserLen:
+	case len(p.User) > MaxUserLen || p.User != "" && p.Client != "" || max(len(p.Publisher), len(p.Address)) > MaxUserLen,
+		len(p.KeyOwner) > MaxKeyOwnerLen:
 		return Receipt{}, ErrBadUser
 	case len(p.Body) > MaxBroadcast:
 		return Receipt{}, fmt.Errorf("%w: it is %d bytes long, and %d are allowed", ErrTooLarge, len(p.Body), MaxBroadcast)
@@ -48,7 +49,7 @@ func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
 		p.Event = DefaultEvent
 	}
 	answer, err := s.ask(ctx, &rpc.Request{Room: rpc.KeyOf(p.Room), Kind: &rpc.Request_Publish{Publish: &rpc.Publish{
-		Event: p.Event, Body: p.Body, Stamped: p.Stamped, Key: p.Key, Client: p.Client, User: p.User,
+		Event: p.Event, Body: p.Body, Stamped: p.Stamped, Key: p.Key, KeyOwner: p.KeyOwner, Client: p.Client, User: p.User,
 		Source: p.Source, Offset: p.Offset, Publisher: p.Publisher, Address: p.Address,
 	}}})
 	if err != nil {

@@ -18,6 +18,8 @@ type Call struct {
 	Header http.Header // at most MaxHeader bytes
 	Body   []byte      // at most MaxBody bytes
 	Key    string      // Idempotency-Key: what is done under it is done once, and answered alike; empty for none
+
+	KeyOwner string // whose Key it is, as in Publication
 }
 
 // Bounds on a Call, in bytes.
@@ -40,10 +42,10 @@ func (c *Call) message() (*rpc.Call, error) {
 	switch {
 	case c.Method == "" || strings.ContainsAny(c.Method, " \r\n\x00"),
 		!strings.HasPrefix(c.Target, "/"), len(c.Target) > MaxTarget,
-		room.HeaderSize(c.Header) > MaxHeader, len(c.Body) > MaxBody, len(c.Key) > MaxKeyLen:
+		room.HeaderSize(c.Header) > MaxHeader, len(c.Body) > MaxBody, len(c.Key) > MaxKeyLen, len(c.KeyOwner) > MaxKeyOwnerLen:
 		return nil, ErrBadCall
 	}
-	return &rpc.Call{Method: c.Method, Target: c.Target, Header: room.FieldsOf(c.Header), Body: c.Body, Key: c.Key}, nil
+	return &rpc.Call{Method: c.Method, Target: c.Target, Header: room.FieldsOf(c.Header), Body: c.Body, Key: c.Key, KeyOwner: c.KeyOwner}, nil
 }
 
 func replyOf(m *rpc.Reply) Reply {

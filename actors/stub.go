@@ -76,6 +76,9 @@ func callOf(r *http.Request) (Call, error) {
 		c.Method = http.MethodGet
 	}
 	c.Header.Del(headerKey)
+	if c.Key != "" { // a room may pass on the request of a client, whose key is that user's
+		c.KeyOwner = r.Header.Get("Parlor-User")
+	}
 	if r.Body != nil {
 		body, err := io.ReadAll(io.LimitReader(r.Body, MaxBody+1))
 		if err != nil {

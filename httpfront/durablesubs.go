@@ -152,12 +152,11 @@ func (d *durableAPI) reportWake(rq *request, path string) error {
 	if err != nil {
 		return err
 	}
-	h := &rq.ctx.Request.Header
-	key, err := idempotencyKey(h)
+	key, _, err := rq.idempotencyKey() // a worker is no user
 	if err != nil {
 		return err
 	}
-	token := string(h.Peek(fasthttp.HeaderAuthorization))
+	token := string(rq.ctx.Request.Header.Peek(fasthttp.HeaderAuthorization))
 	return rq.answerSubscription(d.subscriptions().Report(d.rooms.ctx, id, path, token, key, bytes.Clone(rq.ctx.Request.Body())))
 }
 

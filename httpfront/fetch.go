@@ -91,7 +91,7 @@ func (rq *request) complete(c *actors.Call) (err error) {
 		c.Body = bytes.Clone(rq.ctx.Request.Body())
 	}
 	if c.Key == "" {
-		if c.Key, err = idempotencyKey(h); err != nil {
+		if c.Key, c.KeyOwner, err = rq.idempotencyKey(); err != nil {
 			return err
 		}
 	}

@@ -75,7 +75,7 @@ func publication(rq *request) (actors.Publication, error) {
 	if q.err != nil {
 		return p, q.err
 	}
-	p.Key, err = idempotencyKey(h)
+	p.Key, p.KeyOwner, err = rq.idempotencyKey()
 	return p, err
 }
 
@@ -101,22 +101,22 @@ func (q *queryReader) user() string {
 	return strings.Clone(user)
 }
 
-// idempotencyKey returns the header Idempotency-Key, or "".
-func idempotencyKey(h *fasthttp.RequestHeader) (string, error) {
-	values := h.PeekAll(headerIdemKey)
+// idempotencyKey returns the header Idempotency-Key, or "", and whose key it is. If the server checks
+// tokens, each user is an owner, and all clients without a user are one more.
+func (rq *request) idempotencyKey() (key, owner string, err error) {
+	values := rq.ctx.Request.Header.PeekAll(headerIdemKey)
 	if len(values) == 0 {
-		return "", nil
+		return "", "", nil
 	}
-	key := values[0]
-	if len(values) > 1 || len(key) == 0 || len(key) > actors.MaxKeyLen {
-		return "", errKey
+	key = string(values[0])
+	invisible := func(c rune) bool { return c <= ' ' || c >= 0x7f }
+	if len(values) > 1 || key == "" || len(key) > actors.MaxKeyLen || strings.ContainsFunc(key, invisible) {
+		return "", "", errKey
 	}
-	for _, c := range key {
-		if c <= ' ' || c >= 0x7f {
-			return "", errKey
-		}
+	if rq.checksTokens {
+		owner = "user " + rq.user()
 	}
-	return string(key), nil
+	return key, owner, nil
 }
 
 // appendReceipt appends the answer to a publish. The id is null for a message to certain clients,

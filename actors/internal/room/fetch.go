@@ -15,7 +15,7 @@ import (
 // fetch passes a request to the room's code.
 func (r *room) fetch(m message, c *rpc.Call) {
 	q := &request{waiters: []waiter{{answer: m.from}}}
-	q.entry, q.by = callEntry(c, r.now())
+	q.entry, q.by = r.callEntry(c, r.now())
 	if c.Caller == "" { // another room may be moving its data here to free memory
 		q.bytes = len(c.Body)
 	}

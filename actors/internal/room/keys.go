@@ -166,25 +166,48 @@ func (k *keys) replace(old, e *persistence.KeyEntry) {
 
 // publishEntry returns what identifies a message, and the entry for it, or nil if the message has
 // no name.
-func publishEntry(p *rpc.Publish, now int64) (*persistence.KeyEntry, dedupKind) {
+func (r *room) publishEntry(p *rpc.Publish, now int64) (*persistence.KeyEntry, dedupKind) {
 	switch {
 	case p.Source != "":
 		e := &persistence.KeyEntry{Hash: hash("\x00", p.Source), Time: now} // no key has this hash
 		binary.BigEndian.PutUint64(e.Body[:], p.Offset)
 		return e, bySource
 	case p.Key != "":
-		return &persistence.KeyEntry{Hash: hash(p.Key), Body: hash(p.Event, "\x00", string(p.Body)), Time: now}, byKey
+		return r.keyEntry(p.Key, p.KeyOwner, hash(p.Event, "\x00", string(p.Body)), now), byKey
 	}
 	return retryEntry(p.Retry, now), byRetry
 }
 
 // callEntry does the same for a call.
-func callEntry(c *rpc.Call, now int64) (*persistence.KeyEntry, dedupKind) {
+func (r *room) callEntry(c *rpc.Call, now int64) (*persistence.KeyEntry, dedupKind) {
 	if c.Key != "" {
-		body := hash(c.Method, "\x00", c.Target, "\x00", string(c.Body))
-		return &persistence.KeyEntry{Hash: hash(c.Key), Body: body, Time: now}, byKey
+		return r.keyEntry(c.Key, c.KeyOwner, hash(c.Method, "\x00", c.Target, "\x00", string(c.Body)), now), byKey
 	}
 	return retryEntry(c.Retry, now), byRetry
+}
+
+// keyEntry returns the entry for a request with an Idempotency-Key. Each owner has keys of its own.
+// But a request that the room remembers without an owner is a repetition for everybody, because
+// earlier releases stored no owners.
+func (r *room) keyEntry(key, owner string, body [16]byte, now int64) *persistence.KeyEntry {
+	e := &persistence.KeyEntry{Hash: hash(key), Body: body, Time: now}
+	if owner == "" {
+		return e
+	}
+	name := hash(owner)
+	owned := hash("\x01", string(name[:]), key)
+	if shared := r.remembered(e.Hash); shared == nil || shared.Body != body || r.remembered(owned) != nil {
+		e.Hash = owned
+	}
+	return e
+}
+
+// remembered returns the entry of a request that is done or in progress, or nil.
+func (r *room) remembered(hash [16]byte) *persistence.KeyEntry {
+	if q := r.inProgress[hash]; q != nil {
+		return q.entry
+	}
+	return r.keys.find(hash)
 }
 
 // retryEntry returns the entry for a random name, or nil if there is none. It needs no hash of the

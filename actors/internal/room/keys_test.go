@@ -52,7 +52,7 @@ func TestSourcesAreRemembered(t *testing.T) {
 	k := newKeys(nil)
 	now := int64(1_000_000)
 	entry := func(source string, offset uint64) *persistence.KeyEntry {
-		e, _ := publishEntry(&rpc.Publish{Source: source, Offset: offset, Key: "any"}, now)
+		e, _ := new(room).publishEntry(&rpc.Publish{Source: source, Offset: offset, Key: "any"}, now)
 		return e
 	}
 	add := func(source string, offset uint64) {

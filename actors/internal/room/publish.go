@@ -13,7 +13,7 @@ func (r *room) publish(m message, p *rpc.Publish) {
 	to := hub.Target{Client: p.Client, User: p.User}
 	q := &request{waiters: []waiter{{answer: m.from}}, publish: &published{to: to}, bytes: len(p.Body)}
 	if to.Everybody() {
-		q.entry, q.by = publishEntry(p, now)
+		q.entry, q.by = r.publishEntry(p, now)
 	}
 	again := func(before *persistence.KeyEntry) *rpc.Answer { return r.publishedBefore(before, q.by, p) }
 	if r.repeated(q, again) {

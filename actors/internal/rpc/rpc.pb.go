@@ -604,16 +604,17 @@ func (x *Refusal) GetMessage() string {
 type Publish struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Event         string                 `protobuf:"bytes,1,opt,name=event" json:"event,omitempty"`
-	Body          []byte                 `protobuf:"bytes,2,opt,name=body" json:"body,omitempty"`            // a compact JSON object
-	Stamped       bool                   `protobuf:"varint,3,opt,name=stamped" json:"stamped,omitempty"`     // body has a timestamp of its own
-	Key           string                 `protobuf:"bytes,4,opt,name=key" json:"key,omitempty"`              // Idempotency-Key; empty for none
-	Client        string                 `protobuf:"bytes,5,opt,name=client" json:"client,omitempty"`        // only streams of this client get it; empty for all
-	User          string                 `protobuf:"bytes,6,opt,name=user" json:"user,omitempty"`            // only streams of this user get it; empty for all
-	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`          // 16 bytes that identify the request if it is repeated; empty for none
-	Source        string                 `protobuf:"bytes,8,opt,name=source" json:"source,omitempty"`        // where the message was read, such as a partition; may be empty
-	Offset        uint64                 `protobuf:"varint,9,opt,name=offset" json:"offset,omitempty"`       // its offset in the source
-	Publisher     string                 `protobuf:"bytes,10,opt,name=publisher" json:"publisher,omitempty"` // the user who publishes; empty if unknown
-	Address       string                 `protobuf:"bytes,11,opt,name=address" json:"address,omitempty"`     // the publisher's IP address; empty if unknown
+	Body          []byte                 `protobuf:"bytes,2,opt,name=body" json:"body,omitempty"`                          // a compact JSON object
+	Stamped       bool                   `protobuf:"varint,3,opt,name=stamped" json:"stamped,omitempty"`                   // body has a timestamp of its own
+	Key           string                 `protobuf:"bytes,4,opt,name=key" json:"key,omitempty"`                            // Idempotency-Key; empty for none
+	Client        string                 `protobuf:"bytes,5,opt,name=client" json:"client,omitempty"`                      // only streams of this client get it; empty for all
+	User          string                 `protobuf:"bytes,6,opt,name=user" json:"user,omitempty"`                          // only streams of this user get it; empty for all
+	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`                        // 16 bytes that identify the request if it is repeated; empty for none
+	Source        string                 `protobuf:"bytes,8,opt,name=source" json:"source,omitempty"`                      // where the message was read, such as a partition; may be empty
+	Offset        uint64                 `protobuf:"varint,9,opt,name=offset" json:"offset,omitempty"`                     // its offset in the source
+	Publisher     string                 `protobuf:"bytes,10,opt,name=publisher" json:"publisher,omitempty"`               // the user who publishes; empty if unknown
+	Address       string                 `protobuf:"bytes,11,opt,name=address" json:"address,omitempty"`                   // the publisher's IP address; empty if unknown
+	KeyOwner      string                 `protobuf:"bytes,12,opt,name=key_owner,json=keyOwner" json:"key_owner,omitempty"` // whose key it is; empty if it is everybody's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -721,6 +722,13 @@ func (x *Publish) GetPublisher() string {
 func (x *Publish) GetAddress() string {
 	if x != nil {
 		return x.Address
+	}
+	return ""
+}
+
+func (x *Publish) GetKeyOwner() string {
+	if x != nil {
+		return x.KeyOwner
 	}
 	return ""
 }
@@ -842,10 +850,11 @@ type Call struct {
 	Target        string                 `protobuf:"bytes,3,opt,name=target" json:"target,omitempty"` // path and query
 	Header        []*Field               `protobuf:"bytes,4,rep,name=header" json:"header,omitempty"`
 	Body          []byte                 `protobuf:"bytes,5,opt,name=body" json:"body,omitempty"`
-	Key           string                 `protobuf:"bytes,6,opt,name=key" json:"key,omitempty"`       // Idempotency-Key; empty for none
-	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`   // as in Publish
-	Caller        string                 `protobuf:"bytes,8,opt,name=caller" json:"caller,omitempty"` // object id of the room that calls; empty for none
-	Hops          uint64                 `protobuf:"varint,9,opt,name=hops" json:"hops,omitempty"`    // length of the chain of calls between rooms, including this one
+	Key           string                 `protobuf:"bytes,6,opt,name=key" json:"key,omitempty"`                            // Idempotency-Key; empty for none
+	Retry         []byte                 `protobuf:"bytes,7,opt,name=retry" json:"retry,omitempty"`                        // as in Publish
+	Caller        string                 `protobuf:"bytes,8,opt,name=caller" json:"caller,omitempty"`                      // object id of the room that calls; empty for none
+	Hops          uint64                 `protobuf:"varint,9,opt,name=hops" json:"hops,omitempty"`                         // length of the chain of calls between rooms, including this one
+	KeyOwner      string                 `protobuf:"bytes,10,opt,name=key_owner,json=keyOwner" json:"key_owner,omitempty"` // as in Publish
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -941,6 +950,13 @@ func (x *Call) GetHops() uint64 {
 		return x.Hops
 	}
 	return 0
+}
+
+func (x *Call) GetKeyOwner() string {
+	if x != nil {
+		return x.KeyOwner
+	}
+	return ""
 }
 
 // Reply is the answer to a call. It is also stored: see StoreReply.
@@ -4960,7 +4976,7 @@ const file_rpc_proto_rawDesc = "" +
 	"\aRefusal\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"\x89\x02\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\xa6\x02\n" +
 	"\aPublish\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12\x12\n" +
 	"\x04body\x18\x02 \x01(\fR\x04body\x12\x18\n" +
@@ -4973,7 +4989,8 @@ const file_rpc_proto_rawDesc = "" +
 	"\x06offset\x18\t \x01(\x04R\x06offset\x12\x1c\n" +
 	"\tpublisher\x18\n" +
 	" \x01(\tR\tpublisher\x12\x18\n" +
-	"\aaddress\x18\v \x01(\tR\aaddress\"\xfd\x01\n" +
+	"\aaddress\x18\v \x01(\tR\aaddress\x12\x1b\n" +
+	"\tkey_owner\x18\f \x01(\tR\bkeyOwner\"\xfd\x01\n" +
 	"\aReceipt\x12$\n" +
 	"\x02id\x18\x01 \x01(\v2\x14.parlor.rpc.PositionR\x02id\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x1e\n" +
@@ -4985,7 +5002,7 @@ const file_rpc_proto_rawDesc = "" +
 	"\vsubscribers\x18\x06 \x01(\x12R\vsubscribers\x12\x1c\n" +
 	"\tduplicate\x18\a \x01(\bR\tduplicate\x12\x16\n" +
 	"\x06answer\x18\b \x01(\fR\x06answer\x12\x18\n" +
-	"\adropped\x18\t \x01(\bR\adropped\"\xf2\x01\n" +
+	"\adropped\x18\t \x01(\bR\adropped\"\x8f\x02\n" +
 	"\x04Call\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x16\n" +
@@ -4995,7 +5012,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\x03key\x18\x06 \x01(\tR\x03key\x12\x14\n" +
 	"\x05retry\x18\a \x01(\fR\x05retry\x12\x16\n" +
 	"\x06caller\x18\b \x01(\tR\x06caller\x12\x12\n" +
-	"\x04hops\x18\t \x01(\x04R\x04hops\"\x8e\x01\n" +
+	"\x04hops\x18\t \x01(\x04R\x04hops\x12\x1b\n" +
+	"\tkey_owner\x18\n" +
+	" \x01(\tR\bkeyOwner\"\x8e\x01\n" +
 	"\x05Reply\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\rR\x06status\x12)\n" +
 	"\x06header\x18\x03 \x03(\v2\x11.parlor.rpc.FieldR\x06header\x12\x12\n" +
