@@ -187,3 +187,15 @@ func TestOneStream(t *testing.T) {
 		}
 	}
 }
+
+// TestCodeMaySendRefusedAndErased checks that these two names, which clients can't use, stay open to
+// the code of rooms.
+func TestCodeMaySendRefusedAndErased(t *testing.T) {
+	var s script
+	s.do(open(t, memory(t, 10), with(kind(&s))), "a", func(c *actors.Context) error {
+		if err := errors.Join(c.Broadcast("refused", 1), c.Broadcast("erased", 1)); err != nil {
+			t.Errorf("got %v, want both events to be sent", err)
+		}
+		return nil
+	})
+}

@@ -234,7 +234,7 @@ func (f *follower) read(body io.Reader) error {
 		switch {
 		case f.ended:
 			return nil
-		case err != nil && f.refusal != nil: // only the last event counts: a publisher's event may have this name, too
+		case err != nil && f.refusal != nil: // only the last event counts: the room's code may send an event with this name, too
 			return f.refusal
 		case errors.Is(err, io.EOF) && f.notice != "":
 			return fmt.Errorf("the server ended the stream: %s", f.notice)
@@ -277,7 +277,7 @@ func (f *follower) event(e sse.Event) {
 	case m.Event == "gap", m.Event == "reset":
 		f.gap(m)
 		return
-	case sse.Reserved(m.Event) && m.Event != "presence":
+	case isNotice(m.Event):
 		f.notice = m.Event
 		if !f.Notices {
 			return
@@ -291,6 +291,12 @@ func (f *follower) event(e sse.Event) {
 		}
 	}
 	f.yield(m, nil)
+}
+
+// isNotice reports whether an event is about the stream itself. The other events of the server are
+// about the room, and programs always get them.
+func isNotice(event string) bool {
+	return sse.Reserved(event) && event != "presence" && event != "erased" && event != "refused"
 }
 
 // tagged reports whether messages have their room and id in their data, as on streams of several

@@ -267,3 +267,12 @@ func TestFollowRoomText(t *testing.T) {
 	slices.Sort(rooms)
 	wantLines(t, got, rooms...)
 }
+
+// TestFollowPassesOnErased checks that a program learns of erased messages without asking for notices,
+// although only the server can send this event.
+func TestFollowPassesOnErased(t *testing.T) {
+	inBubble(t, func(t *testing.T, s *scripted) {
+		got := collect(t.Context(), s.Client, client.Subscription{Rooms: []string{"a"}}, "7-3")
+		wantLines(t, got, `a 7-2 erased {"through":"7-1"}`, "a 7-3 message {}")
+	}, holding("event: update\ndata: {}\n\nid: 7-2\nevent: erased\ndata: {\"through\":\"7-1\"}\n\nid: 7-3\ndata: {}\n\n"))
+}

@@ -51,7 +51,7 @@ func NameByte(c byte) bool {
 func Reserved(name string) bool {
 	switch name {
 	case "gap", "reset", "unavailable", "update", "heartbeat",
-		"token-expired", "token-expiring", "connected", "replaced", "presence":
+		"token-expired", "token-expiring", "connected", "replaced", "presence", "refused", "erased":
 		return true
 	}
 	return false

@@ -206,7 +206,7 @@ func (t *tailer) event(m client.Message) error {
 		return nil
 	case m.Event == "update" && !t.options.updates:
 		return nil
-	case !sse.Reserved(m.Event):
+	case !sse.Reserved(m.Event), m.ID != "": // erased is an event of the server, and has a place in the order
 		t.report(t.order.message(m.Room, m.ID))
 		// In the plain format, an event without an id may be an update.
 		if m.ID != "" || t.options.format != "plain" {

@@ -186,13 +186,15 @@ func appendReplaced(dst []byte, user, by string) []byte {
 	return sse.AppendEvent(dst, sse.Event{Name: "replaced", Data: data, Retry: endedRetry})
 }
 
-// appendRefused appends event refused. It is the last event of a stream that the room's code has
-// refused.
+// EventRefused is the last event of a stream that the room's code has refused.
+const EventRefused = "refused"
+
+// appendRefused appends event refused.
 func appendRefused(dst []byte, room, reason, message string) []byte {
 	data := mustJSON(struct {
 		Room    string `json:"room"`
 		Error   string `json:"error"`
 		Message string `json:"message"`
 	}{room, reason, message})
-	return sse.AppendEvent(dst, sse.Event{Name: "refused", Data: data, Retry: endedRetry})
+	return sse.AppendEvent(dst, sse.Event{Name: EventRefused, Data: data, Retry: endedRetry})
 }

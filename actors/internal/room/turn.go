@@ -241,7 +241,9 @@ func (t *Turn) CloseStreams(to hub.Target) error {
 
 // newEvent checks an event, and converts its data to JSON of at most limit bytes.
 func newEvent(to hub.Target, name string, data any, limit int) (event, error) {
-	if name != "" && (!sse.ValidName(name) || sse.Reserved(name)) {
+	// Clients can't send these two events, but the room's code can: both speak for that code.
+	ofCode := name == EventErased || name == hub.EventRefused
+	if name != "" && (!sse.ValidName(name) || sse.Reserved(name) && !ofCode) {
 		return event{}, ErrBadEvent
 	}
 	b, err := Marshal(data, limit)
