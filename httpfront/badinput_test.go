@@ -59,7 +59,8 @@ func malformedHTTP() []badInput {
 		{"header without colon", get("/connect", "nonsense\r\n"), 400, "bad_request", true},
 		{"version 9.9", "GET /connect HTTP/9.9\r\n" + host + "\r\n", 505, "http_version", true},
 		{"version 0.9", "GET /connect\r\n\r\n", 400, "bad_request", true},
-		{"http2 preface", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 505, "http_version", true},
+		{"http2 preface", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 400, "bad_request", true},
+		{"asterisk without OPTIONS", get("*", ""), 400, "bad_request", true},
 		{"tls hello", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\n\n\r\n\r\n", 400, "bad_request", true},
 		{"unknown expectation", post("/broadcast", "Expect: foo\r\n", "{}"), 417, "expectation_failed", true},
 		{"authority form", "CONNECT evil:80 HTTP/1.1\r\n" + host + "\r\n", 400, "invalid_target", true},
@@ -92,7 +93,7 @@ func badPaths() []badInput {
 	for _, p := range []string{
 		"/connect%00.html", "/%2e%2e/etc/passwd", "/console/../connect", "/connect/", "//connect", "/Connect",
 		"/./connect", "/connect#a", "/console/", "/console/index.html", "/console/console.go", "/rooms/", "/rooms/a/", "/rooms//history",
-		"/rooms/a/b/history", "/nope", "/connect;a=b", "/%63onnect", "*",
+		"/rooms/a/b/history", "/nope", "/connect;a=b", "/%63onnect",
 	} {
 		cases = append(cases, badInput{"path " + p, get(p, ""), 404, "not_found", false})
 	}
@@ -171,7 +172,7 @@ func badPublishes() []badInput {
 	for _, e := range []string{"a%0ab", "a%0db", "a%00b", "a%20b", "%C3%A9", strings.Repeat("e", 65)} {
 		add("event "+e, post("/broadcast?event="+e, "", "{}"), 400, "invalid_event")
 	}
-	for _, e := range []string{"gap", "reset", "unavailable", "update", "heartbeat", "token-expired", "token-expiring", "connected", "replaced"} {
+	for _, e := range []string{"gap", "reset", "unavailable", "update", "heartbeat", "token-expired", "token-expiring", "connected", "replaced", "presence", "refused", "erased"} {
 		add("reserved "+e, post("/broadcast?event="+e, "", "{}"), 400, "reserved_event")
 	}
 	for name, k := range map[string]string{

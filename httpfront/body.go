@@ -75,6 +75,8 @@ func (s *Server) refusalOfParser(h *fasthttp.RequestHeader, err error) refusal {
 		}
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		return bodyRefused(h, s.maxBody(h))
+	case errors.Is(err, fasthttp.ErrorInvalidURI):
+		return errTarget
 	case errors.As(err, &network) && network.Timeout():
 		return errTimeout
 	}
