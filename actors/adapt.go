@@ -10,10 +10,12 @@ import (
 	"github.com/parlor-sse/parlor/persistence"
 )
 
-// limits are the limits in this package, for package room.
-var limits = room.Limits{
-	Message: MaxBroadcast, Events: MaxBroadcasts, Calls: MaxCalls, CallChain: MaxCallChain, Answer: MaxAnswer, Header: MaxHeader,
-	Remembered: MaxRemembered, Held: MaxHeld, AlarmRetries: MaxAlarmRetries, Alarms: MaxAlarms, Subscribers: MaxSubscribers, Work: MaxWork,
+// limits returns the limits of this package for package room.
+func (c *Config) limits() room.Limits {
+	return room.Limits{
+		Message: c.MaxMessage, Events: MaxBroadcasts, Calls: MaxCalls, CallChain: MaxCallChain, Answer: MaxAnswer, Header: MaxHeader,
+		Remembered: MaxRemembered, Held: MaxHeld, AlarmRetries: MaxAlarmRetries, Alarms: MaxAlarms, Subscribers: MaxSubscribers, Work: MaxWork,
+	}
 }
 
 // behaviourOf returns the methods of a behaviour for package room.

@@ -14,7 +14,7 @@ const DefaultKind = persistence.DefaultKind
 type Publication struct {
 	Room    persistence.RoomKey
 	Event   string // name of the event, as sse.ValidName allows; empty for DefaultEvent
-	Body    []byte // a JSON object without white space between its parts, of at most MaxBroadcast bytes
+	Body    []byte // a JSON object without white space between its parts, of at most Config.MaxMessage bytes
 	Stamped bool   // Body has a timestamp, and the room adds none
 	Key     string // Idempotency-Key of at most MaxKeyLen bytes; may be empty
 	Client  string // unless empty, only streams with this client id get it, and it is not kept

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -43,8 +42,8 @@ func (s *System) Publish(ctx context.Context, p Publication) (Receipt, error) {
 	case len(p.User) > MaxUserLen || p.User != "" && p.Client != "" || max(len(p.Publisher), len(p.Address)) > MaxUserLen,
 		len(p.KeyOwner) > MaxKeyOwnerLen:
 		return Receipt{}, ErrBadUser
-	case len(p.Body) > MaxBroadcast:
-		return Receipt{}, fmt.Errorf("%w: it is %d bytes long, and %d are allowed", ErrTooLarge, len(p.Body), MaxBroadcast)
+	case len(p.Body) > s.cfg.MaxMessage:
+		return Receipt{}, &TooLargeError{Size: len(p.Body), Limit: s.cfg.MaxMessage}
 	case p.Event == "":
 		p.Event = DefaultEvent
 	}

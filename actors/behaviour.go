@@ -127,7 +127,7 @@ const (
 	MaxStorageKey   = 2 << 10   // bytes of a storage key
 	MaxStorageValue = 128 << 10 // bytes of a stored value
 	MaxStorageBatch = 128       // keys in one call to storage
-	MaxBroadcast    = 65_000    // bytes of the data of a message, without the timestamp that the server adds
+	MaxBroadcast    = 65_000    // bytes of a message without its timestamp, unless Config.MaxMessage is set
 	MaxBroadcasts   = 128       // messages of one turn
 	MaxCalls        = 128       // calls of one room to others that are not answered yet
 	MaxCallChain    = 100       // rooms that call each other in a chain

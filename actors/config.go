@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -27,6 +28,10 @@ const (
 
 // DefaultEvent is the name of an event if none is given.
 const DefaultEvent = "broadcast"
+
+// LargestMessage is the highest value of Config.MaxMessage. Many clients can't read the event of such
+// a message, which is longer than 64 KiB.
+const LargestMessage = 64 << 10
 
 // Config configures a System. DefaultConfig sets all fields but Node, Ring or Cluster, Store,
 // Committer and Logger.
@@ -57,6 +62,10 @@ type Config struct {
 	Memory    int64         // how many bytes rooms and replicas may take in memory; beyond that rooms sleep sooner, and no more wake up; 0 for any number
 	Guard     *memory.Guard // of the whole process; when memory is short, streams and requests are refused; nil for no limit
 
+	// MaxMessage is the size of the largest message, in bytes: 1024 to LargestMessage, or 0 for
+	// MaxBroadcast. It should be the same on all nodes.
+	MaxMessage int
+
 	Slow          fanout.Policy // what happens to a slow stream
 	QueueMessages int           // how many events a stream may be behind
 	QueueBytes    int           // how many bytes a stream may be behind
@@ -84,8 +93,9 @@ func (c Config) Validate() error {
 	return c.inspect()
 }
 
-// inspect is Validate, and completes c.Kinds.
+// inspect is Validate, and completes c.Kinds and c.MaxMessage.
 func (c *Config) inspect() error {
+	c.MaxMessage = cmp.Or(c.MaxMessage, MaxBroadcast)
 	var errs []error
 	check := func(ok bool, problem string) {
 		if !ok {
@@ -103,6 +113,7 @@ func (c *Config) inspect() error {
 	}
 	check(slices.Contains(kinds, c.Durability), "Durability must be one of "+strings.Join(kinds, ", "))
 	check(c.History >= 1 && c.History <= 1000, "History must be 1 to 1000")
+	check(c.MaxMessage >= 1<<10 && c.MaxMessage <= LargestMessage, "MaxMessage must be 1024 to 65536")
 	check(c.Update >= 0, "Update must not be negative")
 	check(c.Heartbeat > 0, "Heartbeat must be positive")
 	check(c.Idle > 0, "Idle must be positive")

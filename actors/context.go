@@ -47,7 +47,7 @@ func (c *Context) Storage() *Storage { return &Storage{c.turn} }
 // It is committed together with what the call stores, and sent after that. If the call returns an
 // error, it is not sent.
 //
-// An empty event means DefaultEvent. Data is converted to JSON, of at most MaxBroadcast bytes; a
+// An empty event means DefaultEvent. Data is converted to JSON, of at most Config.MaxMessage bytes; a
 // json.RawMessage or []byte is JSON already, so use a string for text. Errors are ErrBadEvent,
 // ErrBadData, ErrTurnOver, and ErrTurnSize for more than MaxBroadcasts messages.
 func (c *Context) Broadcast(event string, data any) error {

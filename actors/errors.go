@@ -2,6 +2,7 @@ package actors
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/parlor-sse/parlor/actors/internal/room"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
@@ -72,9 +73,9 @@ var (
 	ErrTurnSize = room.ErrTurnSize
 	// ErrBadEvent means that an event can't have this name, or that only the server may use it.
 	ErrBadEvent = room.ErrBadEvent
-	// ErrBadData means that the data is not JSON, or that it has more than MaxBroadcast bytes.
+	// ErrBadData means that the data is not JSON, or that it has more than Config.MaxMessage bytes.
 	ErrBadData = room.ErrBadData
-	// ErrTooLarge means that the body of a publication has more than MaxBroadcast bytes.
+	// ErrTooLarge means that the body of a publication has more than Config.MaxMessage bytes.
 	ErrTooLarge = errors.New("the message is too large")
 	// ErrBadCall means that a request is beyond the limits of Call.
 	ErrBadCall = rpc.ErrBadCall
@@ -106,3 +107,13 @@ func Retryable(err error) bool {
 // Overloaded reports whether the error means that the room has too much to do. To try again at once
 // makes it worse.
 func Overloaded(err error) bool { return errors.Is(err, ErrOverloaded) }
+
+// TooLargeError is ErrTooLarge with the sizes, in bytes.
+type TooLargeError struct{ Size, Limit int }
+
+func (e *TooLargeError) Error() string {
+	return fmt.Sprintf("%v: it is %d bytes long, and %d are allowed", ErrTooLarge, e.Size, e.Limit)
+}
+
+// Unwrap returns ErrTooLarge.
+func (e *TooLargeError) Unwrap() error { return ErrTooLarge }

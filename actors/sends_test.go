@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
@@ -121,6 +122,7 @@ func TestOutgoingBounds(t *testing.T) {
 // TestOneStream sends to each of several streams by its id, and ends one of them. They are at two
 // nodes, and have no client id or the same one.
 func TestOneStream(t *testing.T) {
+	t.Parallel()
 	var s script
 	f := newKindCluster(t, kind(&s), "n1", "n2")
 	b, room := f.nodes["n1"], f.roomOf("n1")
@@ -195,6 +197,19 @@ func TestCodeMaySendRefusedAndErased(t *testing.T) {
 	s.do(open(t, memory(t, 10), with(kind(&s))), "a", func(c *actors.Context) error {
 		if err := errors.Join(c.Broadcast("refused", 1), c.Broadcast("erased", 1)); err != nil {
 			t.Errorf("got %v, want both events to be sent", err)
+		}
+		return nil
+	})
+}
+
+// TestMaxMessageHoldsForCode checks that a room's code may send messages as large as clients may.
+func TestMaxMessageHoldsForCode(t *testing.T) {
+	var s script
+	b := open(t, memory(t, 10), all(with(kind(&s)), func(c *actors.Config) { c.MaxMessage = actors.LargestMessage }))
+	s.do(b, "a", func(c *actors.Context) error {
+		largest := strings.Repeat("x", actors.LargestMessage-len(`""`))
+		if fits, beyond := c.Broadcast("", largest), c.Broadcast("", largest+"x"); fits != nil || !errors.Is(beyond, actors.ErrBadData) {
+			t.Errorf("got %v for the largest message and %v for one more byte, want nil and ErrBadData", fits, beyond)
 		}
 		return nil
 	})

@@ -88,7 +88,7 @@ func (s *System) open() error {
 	s.budget = replica.NewBudget(cfg.Memory, cfg.Guard)
 	rooms := room.Config{
 		Node: cfg.Node, Kinds: s.roomKinds(), Durability: cfg.Durability, Window: cfg.History,
-		Mailbox: cfg.Mailbox, Idle: cfg.Idle, Limits: limits,
+		Mailbox: cfg.Mailbox, Idle: cfg.Idle, Limits: cfg.limits(),
 		Actors: s.actors.Root, Store: cfg.Store, Committer: cfg.Committer, Budget: s.budget, Guard: cfg.Guard, Sinks: s.sinks,
 		SendToHubs: s.sendToHubs, Ask: s.ask, Joins: cfg.HookJoins, Logger: s.log, Metrics: s.metrics.rooms,
 	}

@@ -98,7 +98,6 @@ var (
 	errNoFetch       = refusal{status: 404, code: "no_fetch", message: "Rooms of this kind answer no requests."}
 	errAccept        = refusal{status: 406, code: "not_acceptable", message: "The answer is text/event-stream, which the Accept header excludes."}
 	errTimeout       = refusal{status: 408, code: "timeout", message: "The request did not arrive in time.", close: true}
-	errMessageSize   = refusal{status: 413, code: "message_too_large", message: fmt.Sprintf("A message may have at most %d bytes, without the white space between its values. Many clients cannot read larger events.", actors.MaxBroadcast)}
 	errTargetSize    = refusal{status: 414, code: "target_too_long", message: fmt.Sprintf("The path and query are longer than %d bytes, the limit for requests to a room.", actors.MaxTarget)}
 	errContentType   = refusal{status: 415, code: "unsupported_media_type", message: "The body has to be JSON, and the header Content-Type: application/json has to say so."}
 	errEncoding      = refusal{status: 415, code: "unsupported_encoding", message: "The body has to be sent without Content-Encoding."}
@@ -138,6 +137,14 @@ func jsonRefused(why string) refusal {
 // bodyTooLarge is the answer to a body of more than limit bytes.
 func bodyTooLarge(limit int) refusal {
 	return refusal{status: 413, code: "body_too_large", message: "The body is larger than the " + byteSize(limit) + " that this path allows.", close: true}
+}
+
+// messageTooLarge is the answer to a message of more than limit bytes.
+func messageTooLarge(limit int) refusal {
+	return refusal{
+		status: 413, code: "message_too_large",
+		message: fmt.Sprintf("A message may have at most %d bytes, without the white space between its values. The server's --max-message sets this limit.", limit),
+	}
 }
 
 // byteSize formats a number of bytes.
@@ -246,6 +253,12 @@ func refusalOfRooms(err error) (refusal, bool) {
 	if missing, ok := errors.AsType[*actors.MissingKindError](err); ok {
 		return kindMissing(missing.Kind), true
 	}
+	if large, ok := errors.AsType[*actors.TooLargeError](err); ok {
+		return messageTooLarge(large.Limit), true
+	}
+	if errors.Is(err, actors.ErrTooLarge) { // from a program's own Rooms
+		return messageTooLarge(actors.MaxBroadcast), true
+	}
 	for _, known := range []struct {
 		err   error
 		r     *refusal
@@ -267,7 +280,6 @@ func refusalOfRooms(err error) (refusal, bool) {
 		{actors.ErrNoObject, &errNoObject, false},
 		{actors.ErrNoFetch, &errNoFetch, false},
 		{actors.ErrBadCall, &errCall, false},
-		{actors.ErrTooLarge, &errMessageSize, false},
 	} {
 		if errors.Is(err, known.err) {
 			r := *known.r

@@ -397,6 +397,8 @@ func poisonOf(err error, failures int) poison {
 	case errors.As(err, &no), errors.Is(err, actors.ErrBadRoom), errors.Is(err, actors.ErrTorn),
 		errors.Is(err, actors.ErrBadEvent), errors.Is(err, actors.ErrBadData):
 		return poisonRefused
+	case errors.Is(err, actors.ErrTooLarge):
+		return poisonSize
 	case failures >= maxFailures:
 		return poisonFailed
 	}

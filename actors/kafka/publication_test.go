@@ -93,6 +93,7 @@ func TestOutcomes(t *testing.T) {
 		{actors.ErrFailed, maxFailures - 1, ""},
 		{actors.ErrFailed, maxFailures, poisonFailed},
 		{actors.ErrTorn, 0, poisonRefused},
+		{&actors.TooLargeError{Size: 65_001, Limit: 65_000}, 0, poisonSize},
 		{actors.Refuse(403, "no", "No."), 0, poisonRefused},
 	} {
 		if got := poisonOf(c.err, c.failures); got != c.want {

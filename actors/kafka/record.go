@@ -140,7 +140,7 @@ func roomAndEvent(r *kgo.Record) (room, event string) {
 
 // bodyOf returns the body of the message for a value.
 func bodyOf(value []byte) (body []byte, stamped bool, err error) {
-	if body, stamped, err = objectOf(value); err == nil && len(body) > actors.MaxBroadcast {
+	if body, stamped, err = objectOf(value); err == nil && len(body) > actors.LargestMessage {
 		return nil, false, poisonSize
 	}
 	return body, stamped, err

@@ -46,6 +46,7 @@ type config struct {
 	gossipKeys    [][]byte        // from the file; the first one encrypts; may be nil
 
 	history       int           // messages that a room keeps, 1 to 1000
+	maxMessage    int           // size of the largest message, in bytes
 	update        time.Duration // time between update events; 0 for none
 	heartbeat     time.Duration // silence before a heartbeat, 1s or more
 	queueMessages int           // maximum number of messages that wait for a stream, 1 or more

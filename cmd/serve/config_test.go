@@ -47,7 +47,7 @@ func TestConfigDefaults(t *testing.T) {
 	got.node = ""
 	want := config{
 		listen: "localhost:8080", admin: "localhost:8081", adminIsDefault: true, data: "./parlor-data",
-		durability: "fsync", history: 10, update: 3 * time.Second, heartbeat: 15 * time.Second,
+		durability: "fsync", history: 10, maxMessage: 65_000, update: 3 * time.Second, heartbeat: 15 * time.Second,
 		queueMessages: 256, queueBytes: 256 << 10, slow: "close", idle: time.Minute, drain: 15 * time.Second,
 		corsOrigins: []string{"*"}, access: access{anonymous: anonymousAll, streamsPerToken: 100},
 		sinks:        sinkConfig{group: "parlor", bytes: 256 << 20},
@@ -114,7 +114,7 @@ func TestConfigEverySetting(t *testing.T) {
 	secret := writeFile(t, "secret", strings.Repeat("s", 32)+"\n")
 	webKey := writeFile(t, "key.json", `{"kty":"oct","k":"`+strings.Repeat("QUJD", 20)+`"}`)
 	values := map[string]string{
-		"listen": "[::1]:0", "admin": "off", "data": "/d", "node": "n-1", "durability": "quorum-memory", "history": "1000",
+		"listen": "[::1]:0", "admin": "off", "data": "/d", "node": "n-1", "durability": "quorum-memory", "history": "1000", "max-message": "64KiB",
 		"update": "0", "heartbeat": "1s", "queue-messages": "1", "queue-bytes": "1MB", "slow": "gap", "idle": "1h",
 		"drain": "0s", "cors-origin": "https://a.example,http://b.example:81", "host": "a.example:81,[::1]",
 		"insecure": "true", "insecure-admin": "true", "tls-cert": certFile, "tls-key": keyFile, "streams-per-ip": "7", "max-connections": "9",
@@ -131,7 +131,7 @@ func TestConfigEverySetting(t *testing.T) {
 		"webhook-url": "https://hook.example/parlor", "webhook-key-file": secret, "webhook-joins": "true",
 	}
 	want := config{
-		listen: "[::1]:0", data: "/d", node: "n-1", durability: "quorum-memory", history: 1000,
+		listen: "[::1]:0", data: "/d", node: "n-1", durability: "quorum-memory", history: 1000, maxMessage: 65_536,
 		heartbeat: time.Second, queueMessages: 1, queueBytes: 1e6, slow: "gap", idle: time.Hour,
 		corsOrigins: []string{"https://a.example", "http://b.example:81"}, hosts: []string{"a.example:81", "[::1]"},
 		insecure: true, adminOpen: true, tlsCert: certFile, tlsKey: keyFile, streamsPerIP: 7, maxConnections: 9,

@@ -128,7 +128,7 @@ func (n *Node) configureRooms() actors.Config {
 		cfg.Cluster, cfg.Remote, cfg.Incarnation = n.cluster, n.remote(), n.incarnation
 	}
 	cfg.History, cfg.Update, cfg.Heartbeat, cfg.Idle = c.history, c.update, c.heartbeat, c.idle
-	cfg.QueueMessages, cfg.QueueBytes = c.queueMessages, c.queueBytes
+	cfg.MaxMessage, cfg.QueueMessages, cfg.QueueBytes = c.maxMessage, c.queueMessages, c.queueBytes
 	cfg.Memory, cfg.Guard = n.memory.rooms, n.memory.guard
 	cfg.Kinds = n.program.Kinds
 	n.withSinks(&cfg)

@@ -2,9 +2,11 @@ package serve
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/httpfront"
@@ -76,6 +78,8 @@ func settings(p Program, c *config) []setting {
 			"when a publish is answered: when the message is on disk (fsync) or only in memory (memory); in a cluster, when most replicas of the room have it on disk (quorum-fsync) or in memory (quorum-memory) (default: fsync, in a cluster quorum-fsync)"},
 		{"history", "N", "10", one(&c.history, number(1, 1000)),
 			"number of messages that a room keeps for clients that reconnect, 1 to 1000"},
+		{"max-message", "SIZE", strconv.Itoa(actors.MaxBroadcast), one(&c.maxMessage, size(1<<10, actors.LargestMessage)),
+			"size of the largest message, 1KiB to 64KiB, the same on every node; above the default, many clients can't read the event"},
 		{"update", "DURATION", "3s", one(&c.update, intervalOrZero),
 			"time between update events; 0 sends none"},
 		{"heartbeat", "DURATION", cmp.Or(p.Heartbeat, defaultHeartbeat).String(), one(&c.heartbeat, duration(time.Second, maxInterval)),

@@ -47,6 +47,25 @@ func TestLargestMessage(t *testing.T) {
 	}
 }
 
+// TestMaxMessage checks that --max-message lets messages of 64 KiB in, and that they are still there
+// after a restart with a lower limit.
+func TestMaxMessage(t *testing.T) {
+	t.Parallel()
+	sized := func(n int) string { return `{"t":"` + strings.Repeat("x", n-8) + `"}` }
+	s := start(t, "--max-message", "64KiB")
+	live := s.Open("/connect?room=a")
+	sent := s.Publish("a", sized(64<<10))
+	live.Want(sent)
+	s.Kill()
+	setFlag(s, "--max-message", "2000")
+	s.Run()
+	s.Open("/connect?room=a").Want(sent)
+	var refused *nodetest.Refusal
+	if _, err := s.TryPublish("room=a", "", sized(2001)); !errors.As(err, &refused) || !strings.Contains(refused.Text, "at most 2000 bytes") {
+		t.Errorf("2001 bytes: got %v, want an error that names the limit", err)
+	}
+}
+
 // wholeEvents is a bufio.SplitFunc for events, which end with a blank line.
 func wholeEvents(data []byte, _ bool) (advance int, token []byte, err error) {
 	if i := bytes.Index(data, []byte("\n\n")); i >= 0 {
