@@ -190,6 +190,9 @@ func (f *tlsFront) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	maps.Copy(w.Header(), dropHopByHop(resp.Header))
+	if _, typed := w.Header()["Content-Type"]; !typed {
+		w.Header()["Content-Type"] = nil // else package http guesses a type, which may be HTML
+	}
 	w.WriteHeader(resp.StatusCode)
 	if copyBody(w, resp.Body, answer) != nil {
 		panic(http.ErrAbortHandler) // so that the client sees that the answer is not complete
