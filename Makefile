@@ -6,9 +6,13 @@ STATICCHECK := $(BIN)/staticcheck
 NATS        := $(BIN)/nats-server
 DURABLE     := $(BIN)/durable-streams-server
 DURABLE_NODE := $(BIN)/node_modules/@durable-streams/server
+JSTOOLS     := .ci/js/node_modules
 PKGS        ?= ./...
 
-.PHONY: help run cluster build dist test race lint proto fuzz faults simulate bench profile bench-peers clean
+# Without paths in what is compiled, all clones and all targets share Go's cache.
+export GOFLAGS := $(sort $(shell $(GO) env GOFLAGS) -trimpath)
+
+.PHONY: help run cluster build dist test test-all test-axes race lint proto fuzz faults simulate bench profile bench-peers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 14
@@ -40,23 +44,37 @@ PROFILE := cmd/parlor/release.pgo
 dist: ## build a release into ./dist: archives and Debian packages; PLATFORMS=linux/amd64 for fewer
 	@.ci/dist $(PLATFORMS)
 
-# A package may take so long on a busy machine.
+# Most tests wait more than they compute, so more of them run at once than there are cores. Results
+# are never taken from Go's cache, which does not know the programs that tests build. With STRICT=1, a
+# test fails if it is skipped because something is not installed.
 TESTTIMEOUT ?= 30m
+RUNTESTS     = $(GO) run ./cmd/internal/runtests $(if $(STRICT),-strict) -known .ci/known-failures -- \
+               -count=1 -vet=off -timeout $(TESTTIMEOUT) -p 4 -parallel 6 $(TESTFLAGS)
+ONLY_IN_ALL := /examples/|/browsertest$$|/durabletest$$|/release$$
 
-test: ## run all tests; says which are skipped, and why
-	@command -v chromedriver >/dev/null || echo "skipped: tests in a browser; they need the packages chromium and chromium-driver"
-	@PATH="$$PATH:/usr/sbin"; command -v nginx >/dev/null || echo "skipped: tests with a proxy; they need the package nginx"
-	@PATH="$$PATH:/usr/sbin"; command -v haproxy >/dev/null || echo "skipped: tests with a second proxy; they need the package haproxy"
-	@command -v kcat >/dev/null || echo "skipped: tests with another Kafka client; they need the package kcat"
-	@command -v node >/dev/null || echo "skipped: tests of scripts outside a browser; they need the package nodejs"
-	@git cat-file -e $$(cat .ci/previous-release) 2>/dev/null || echo "skipped: the upgrade from the previous release; this clone lacks its commit"
-	@echo "Compiling and running all tests. On two cores this takes about 15 minutes. Each package prints a line when it is done."
-	@$(GO) test -timeout $(TESTTIMEOUT) $(TESTFLAGS) $(PKGS)
+test: ## run the tests that need only Go, in less than three minutes; PKGS=./actors for fewer
+	@echo "Compiling and testing. Browsers, proxies, conformance suites, upgrades, examples and most tests with processes are left to make test-all."
+	@$(RUNTESTS) -short $(if $(filter ./...,$(PKGS)),$$($(GO) list ./... | grep -vE '$(ONLY_IN_ALL)'),$(PKGS))
 
-race: ## run every test with the race detector
+test-all: ## run all tests; says which are skipped, and why
+	@$(RUNTESTS) $(PKGS)
+
+# Along the axes, a test is repeated only where that can show something new. ANY_SIZE has the tests that
+# ask package axes for the size of their cluster.
+WITH_KILLS := OwnersAreKilled|OutliveCrashes
+ANY_SIZE    = ^($(shell awk '/^func / { name = $$2; sub(/\(.*/, "", name) } \
+                name ~ /^Test/ && /(axes\.|any)Nodes\(t\)/ { print name }' \
+                actors/*_test.go cmd/parlor/e2e/*_test.go cmd/parlor/durabletest/*_test.go | sort -u | paste -sd'|'))$$
+
+test-axes: ## run the HTTP tests over TLS and HTTP/2, and the cluster tests with more nodes than replicas
+	TEST_CONNECTION=tls $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
+	TEST_CONNECTION=http2 $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
+	TEST_NODES=5 $(RUNTESTS) -run '$(ANY_SIZE)' ./actors ./cmd/parlor/e2e ./cmd/parlor/durabletest
+
+race: ## run make test with the race detector
 	@$(MAKE) --no-print-directory test TESTFLAGS="-race $(TESTFLAGS)"
 
-lint: $(STATICCHECK) ## check the code with gofmt, go mod tidy, go vet and staticcheck, tests included
+lint: $(STATICCHECK) $(JSTOOLS) ## check the code with gofmt, go mod tidy, go vet, staticcheck, eslint and tsc, tests included
 	@test -z "$$(gofmt -l .)" || { echo "gofmt:"; gofmt -l .; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet ./...
@@ -64,6 +82,12 @@ lint: $(STATICCHECK) ## check the code with gofmt, go mod tidy, go vet and stati
 	GOOS=darwin $(GO) vet ./...
 	GOOS=windows $(GO) vet ./cmd/parlor
 	cd .ci/protogen && $(GO) run . -check $(PROTO)
+	$(JSTOOLS)/.bin/eslint --config .ci/js/eslint.config.js .
+	$(JSTOOLS)/.bin/tsc --project .ci/js
+
+$(JSTOOLS): .ci/js/package.json
+	npm install --prefer-offline --no-audit --no-fund --no-package-lock --prefix .ci/js
+	@touch $@
 
 PROTO := ../../actors/internal/rpc/rpc.proto
 
@@ -90,7 +114,7 @@ FUZZTIME ?= 10s
 fuzz: ## run every fuzz target for FUZZTIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | sort | while read file; do \
 	  for f in $$(sed -nE 's/^func (Fuzz[[:alnum:]_]*)\(.*/\1/p' $$file); do \
-	    echo "$$file $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$(dirname $$file) </dev/null || exit 1; \
+	    echo "$$file $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$(dirname $$file) </dev/null || exit 1; \
 	  done; done
 
 bench: ## compare Parlor with the simplest possible server; writes .bench/bench.json and .bench/bench.txt

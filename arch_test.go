@@ -69,11 +69,14 @@ var below = map[string][]string{
 	"cmd/bench":             {"cmd/internal/bench", "cmd/internal/nodes", "cmd/serve/cli"},
 	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "persistence"},
 	"cmd/internal/bench":    {"cluster/clustertest/wait", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "httpfront/auth"},
+	"cmd/internal/release":  {},
+	"cmd/internal/runtests": {},
 	"cmd/internal/nodes":    {"cluster/clustertest/wait", "actors", "actors/client", "actors/durable", "actors/sse", "persistence"},
-	"cmd/proctest/nodetest": {"cluster/clustertest/wait", "actors", "actors/sse", "cluster", "cluster/clustertest/ports", "cmd/internal/nodes", "cmd/proctest"},
+	"cmd/proctest/nodetest": {"cluster/clustertest/wait", "actors", "actors/sse", "cluster", "cluster/clustertest/axes", "cluster/clustertest/ports", "cmd/internal/nodes", "cmd/proctest"},
 	"httpfront/auth":        {"actors", "cluster/secretfile", "cluster/textfile"},
 	"httpfront/sseclients":  {"actors/fanout", "actors/sse", "httpfront/internal/tcp"},
 	"httpfront/ticket":      {"actors", "httpfront", "httpfront/auth", "httpfront/ticket", "persistence"},
+	"examples/exampletest":  {"actors", "actors/actorstest"},
 	"examples/middleware":   {"httpfront/sseclients"},
 	"examples/topics":       {"actors", "actors/sse", "cmd/serve", "cmd/serve/cli", "httpfront", "httpfront/auth", "persistence"},
 }
@@ -202,6 +205,28 @@ func TestEveryPackageHasAComment(t *testing.T) {
 	}
 }
 
+// forPrograms are the packages that programs and their tests have use for.
+var forPrograms = []string{
+	"actors", "actors/actorstest", "actors/client", "actors/durable", "actors/kafka", "actors/object", "actors/sse", "actors/webhook",
+	"cluster", "cmd/proctest", "cmd/proctest/nodetest", "cmd/serve", "cmd/serve/cli", "examples/exampletest",
+	"httpfront", "httpfront/auth", "httpfront/sseclients", "httpfront/ticket",
+	"persistence", "persistence/pebblestore", "persistence/persistencetest",
+}
+
+// TestPackagesSayWhoTheyAreFor checks that every other package that can be imported says in its first
+// sentence that programs have no use for it.
+func TestPackagesSayWhoTheyAreFor(t *testing.T) {
+	const own = "is for Parlor's own use"
+	for _, p := range packages(t) {
+		if p.Name == "main" || p.name() == "" || len(p.GoFiles) == 0 || strings.Contains(p.ImportPath, "/internal/") {
+			continue
+		}
+		if strings.Contains(p.Doc, own) == slices.Contains(forPrograms, p.name()) {
+			t.Errorf("%s: want it to be in forPrograms, or else its first sentence to say %q: %s", p.name(), own, p.Doc)
+		}
+	}
+}
+
 func TestFilesAreShort(t *testing.T) {
 	for _, p := range packages(t) {
 		for _, f := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
@@ -270,7 +295,7 @@ func TestWaysThroughTheCodeExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	steps := regexp.MustCompile(`\]\(\.\./(\S+\.go)\) \| (.*?) \|`).FindAllStringSubmatch(string(page), -1)
+	steps := regexp.MustCompile(`\]\(\.\./(\S+\.go)\) \| (`+"`.*?`"+`) \|`).FindAllStringSubmatch(string(page), -1)
 	if len(steps) == 0 {
 		t.Fatal("the page has no steps")
 	}

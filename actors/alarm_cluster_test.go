@@ -44,6 +44,7 @@ func TestAlarmSurvivesItsOwner(t *testing.T) {
 // TestAlarmUnderWayWhenItsOwnerDies kills the owner of a room while its Alarm is running. What this
 // call did has no effect, and another node repeats it.
 func TestAlarmUnderWayWhenItsOwnerDies(t *testing.T) {
+	t.Parallel()
 	begun, release := make(chan struct{}), make(chan struct{})
 	var calls atomic.Int32
 	s := newSleeper(func(c *actors.Context, _ actors.AlarmInfo) error {
@@ -60,7 +61,7 @@ func TestAlarmUnderWayWhenItsOwnerDies(t *testing.T) {
 		}
 		return nil
 	})
-	f := newKindCluster(t, kind(s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(s), anyNodes(t)...)
 	room := f.roomOf("n2")
 	s.set(f.nodes["n1"], room, time.Now())
 	<-begun

@@ -73,6 +73,7 @@ func TestRepeatingAlarm(t *testing.T) {
 
 // TestAlarmsOutOfBounds checks that invalid alarms are refused.
 func TestAlarmsOutOfBounds(t *testing.T) {
+	t.Parallel()
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), with(kind(s)))
 	later := time.Now().Add(time.Hour)

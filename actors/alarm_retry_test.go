@@ -93,6 +93,7 @@ func TestAlarmIsGivenUp(t *testing.T) {
 // TestAlarmOfASleepingRoom checks that an alarm also fires if the room sleeps, and that the room
 // goes back to sleep.
 func TestAlarmOfASleepingRoom(t *testing.T) {
+	t.Parallel()
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), all(with(kind(s)), idle(5*time.Millisecond)))
 	s.set(b, "a", time.Now().Add(150*time.Millisecond))
@@ -151,6 +152,7 @@ func TestAlarmOfAKindWithoutOne(t *testing.T) {
 
 // TestAlarmsOfManyRooms checks that the alarm of each of many rooms fires once.
 func TestAlarmsOfManyRooms(t *testing.T) {
+	t.Parallel()
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), all(with(kind(s)), idle(time.Millisecond)))
 	s.on("/", counter{}.Fetch)

@@ -42,7 +42,7 @@ func (s *sleeper) nextAlarm(t testing.TB) firing {
 	select {
 	case r := <-s.fires:
 		return r
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatal("no alarm fires")
 		return firing{}
 	}
@@ -100,6 +100,7 @@ func TestAlarm(t *testing.T) {
 // TestAlarmIsReplaced moves some alarms and deletes others. When the last alarm has fired, the
 // deleted ones must not have fired before.
 func TestAlarmIsReplaced(t *testing.T) {
+	t.Parallel()
 	s := newSleeper(nil)
 	b := open(t, memory(t, 10), with(kind(s)))
 	now := time.Now()
@@ -174,6 +175,7 @@ func TestAlarmIsMovedWhileItIsDue(t *testing.T) {
 
 // TestAlarmSetsAnother checks alarms that set the next alarm when they fire.
 func TestAlarmSetsAnother(t *testing.T) {
+	t.Parallel()
 	n := 0
 	s := newSleeper(func(c *actors.Context, _ actors.AlarmInfo) error {
 		if n++; n == 5 {

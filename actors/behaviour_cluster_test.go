@@ -20,8 +20,9 @@ import (
 // TestBehavioursAreReachedThroughAnyNode calls rooms of each node through each node, and checks all
 // types of answers and errors.
 func TestBehavioursAreReachedThroughAnyNode(t *testing.T) {
+	t.Parallel()
 	var s script
-	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), anyNodes(t)...)
 	const large = 128 << 10
 	noAct := actors.Refuse(http.StatusNotFound, "no_act", "Nobody said what to do.")
 	s.on("/count", counter{}.Fetch)
@@ -82,7 +83,8 @@ func TestBehavioursAreReachedThroughAnyNode(t *testing.T) {
 // TestPublisherAtAnyNode publishes to a room through a node that does not own it. The behaviour's
 // answer must come back, and again when the message is repeated through another node.
 func TestPublisherAtAnyNode(t *testing.T) {
-	f := newKindCluster(t, kind(new(doorman)), "n1", "n2", "n3")
+	t.Parallel()
+	f := newKindCluster(t, kind(new(doorman)), anyNodes(t)...)
 	room := f.roomOf("n2")
 	publish := func(node, event string) (actors.Receipt, error) {
 		p := actors.Publication{Room: test(room), Event: event, Body: []byte(`{"n":1}`), Key: "key of " + event}
@@ -110,6 +112,7 @@ func TestPublisherAtAnyNode(t *testing.T) {
 
 // TestFindAtAnyNode creates rooms without names at each node, and finds them at all nodes.
 func TestFindAtAnyNode(t *testing.T) {
+	t.Parallel()
 	var s script
 	f := newKindCluster(t, kind(&s), "n1", "n2", "n3", "n4")
 	for at, b := range f.nodes {
@@ -137,6 +140,7 @@ func TestFindAtAnyNode(t *testing.T) {
 // are repeated with the same key, through random nodes. Each must be counted once, and always get
 // the same answer.
 func TestIncrementsSurviveTheirOwners(t *testing.T) {
+	t.Parallel()
 	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	fronts := []*testNode{f.nodes["n1"], f.nodes["n3"]}
@@ -184,6 +188,7 @@ func TestIncrementsSurviveTheirOwners(t *testing.T) {
 // TestReadsSeeWhatWasAnswered reads a counter through several nodes while the room moves from owner
 // to owner. No answer may be lower than one that was given before the call.
 func TestReadsSeeWhatWasAnswered(t *testing.T) {
+	t.Parallel()
 	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3", "n4")
 	room := f.roomOf("n2")
 	fronts := []*testNode{f.nodes["n1"], f.nodes["n3"]}
@@ -236,8 +241,9 @@ func TestReadsSeeWhatWasAnswered(t *testing.T) {
 // TestLargeRoomMoves stores ten megabytes in a room and kills its owner. Another node must have all
 // of them.
 func TestLargeRoomMoves(t *testing.T) {
+	t.Parallel()
 	var s script
-	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), anyNodes(t)...)
 	room := f.roomOf("n2")
 	const items, size, turns = 80, 128 << 10, 10
 	name := func(i int) string { return fmt.Sprintf("\xff%03d", i) }

@@ -15,6 +15,7 @@ import (
 // TestRestartedNodeCopiesWhatChanged kills a node, whose disk then lacks its last writes, and kills
 // it again while it catches up. It must copy each room that has changed, and no other room.
 func TestRestartedNodeCopiesWhatChanged(t *testing.T) {
+	t.Parallel()
 	const rooms = 200
 	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	change := func(from, to int) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster/clustertest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/remoting"
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -25,6 +26,14 @@ type testCluster struct {
 	stores map[string]persistence.Store
 	nodes  map[string]*testNode // the running ones
 	change func(*actors.Config)
+}
+
+// anyNodes returns the names n1, n2 and so on, for a test that holds for every size of cluster.
+func anyNodes(t *testing.T) (names []string) {
+	for i := range axes.Nodes(t) {
+		names = append(names, fmt.Sprint("n", i+1))
+	}
+	return names
 }
 
 // newCluster starts a system at each of the nodes, and waits until all are in the ring.
@@ -131,7 +140,8 @@ func (s *stream) messages(first, last int) {
 }
 
 func TestRoomsAreReachedThroughAnyNode(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	for owner := range f.nodes {
 		room := f.roomOf(owner)
 		var streams []*stream
@@ -167,7 +177,8 @@ func TestRoomsAreReachedThroughAnyNode(t *testing.T) {
 // TestOwnerDies kills the owner of a room while clients publish through other nodes. No message may
 // be refused, and the streams at these nodes must neither end nor miss a message.
 func TestOwnerDies(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	const victim = "n2"
 	room := f.roomOf(victim)
 	streams := map[string]*stream{}
@@ -197,7 +208,8 @@ func TestOwnerDies(t *testing.T) {
 }
 
 func TestKeysSurviveTheirOwner(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n2")
 	p := actors.Publication{Room: key(room), Body: []byte(`{"n":1}`), Key: "k"}
 	first, err := f.nodes["n1"].Publish(ctx(t), p)
@@ -218,7 +230,8 @@ func TestKeysSurviveTheirOwner(t *testing.T) {
 // TestListenersAreCountedEverywhere opens and closes streams at several nodes, one of which dies,
 // and checks how many the room has.
 func TestListenersAreCountedEverywhere(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n1")
 	count := func(want int) {
 		t.Helper()
@@ -249,7 +262,8 @@ func TestListenersAreCountedEverywhere(t *testing.T) {
 
 // TestLeaving lets a node leave the cluster while clients publish and listen there.
 func TestLeaving(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n2")
 	s := f.nodes["n2"].connect(on(room)).greeted()
 	f.nodes["n2"].publishAll(room, 1, 20)
@@ -281,6 +295,7 @@ func TestLeaving(t *testing.T) {
 // TestRoomsFollowTheRing adds a fourth node. Each node must then have the replicas that the ring
 // gives to it, and no others.
 func TestRoomsFollowTheRing(t *testing.T) {
+	t.Parallel()
 	f := newCluster(t, "n1", "n2", "n3")
 	var rooms []string
 	for i := range 60 {
@@ -314,7 +329,8 @@ func TestRoomsFollowTheRing(t *testing.T) {
 // TestResumeAtAnotherNode connects again and again at a node that may not know the last event id
 // yet.
 func TestResumeAtAnotherNode(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n2")
 	f.nodes["n3"].connect(on(room)).greeted() // so that the node has a hub for the room
 	for n := range 100 {

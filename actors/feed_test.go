@@ -16,6 +16,7 @@ import (
 // TestFeed lets one of two streams not read. It is closed as slow. The other one gets everything, also
 // what was appended just before the end.
 func TestFeed(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), nil)
 	feed := b.NewFeed()
 	attach := func() (client net.Conn, closed chan struct{}) {

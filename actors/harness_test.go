@@ -74,11 +74,7 @@ func key(name string) persistence.RoomKey {
 	return k
 }
 
-func ctx(t testing.TB) context.Context {
-	c, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	t.Cleanup(cancel)
-	return c
-}
+func ctx(t testing.TB) context.Context { return wait.Context(t) }
 
 // publish publishes {"n":n} to a room.
 func (b *testNode) publish(room string, n int) actors.Receipt {

@@ -30,23 +30,22 @@ func TestHeldAnswerIsLost(t *testing.T) {
 			if name == "too long" {
 				k.Limit = time.Second
 			}
-			f := &kindCluster{kind: k, testCluster: newClusterOf(t, all(with(k), idle(100*time.Millisecond)), "n1", "n2", "n3")}
+			f := &kindCluster{kind: k, testCluster: newClusterOf(t, all(with(k), idle(100*time.Millisecond)), anyNodes(t)...)}
 			room := f.roomOf("n2")
-			result := make(chan error)
+			result, waiting := make(chan error), wait.Context(t)
 			for _, key := range []string{"", "k"} {
 				go func() {
 					call := post(room, "/hold")
 					call.Key = key
-					_, err := f.nodes["n1"].Call(within(t, wait.Timeout), call)
+					_, err := f.nodes["n1"].Call(waiting, call)
 					result <- err
 				}()
 			}
 			h.held(f.nodes["n3"], room, 2)
-			held := time.Now()
 			end(h, f, room)
 			for range 2 {
-				if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(held) > wait.Timeout/2 {
-					t.Errorf("got %v after %v", err, time.Since(held))
+				if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || waiting.Err() != nil {
+					t.Errorf("got %v, and the caller's context has %v; want the room to give up first", err, waiting.Err())
 				}
 			}
 			h.held(f.nodes["n3"], room, 2) // no call was repeated

@@ -227,15 +227,14 @@ func TestHoldIsGivenUp(t *testing.T) {
 			k := kind(h)
 			k.Limit = time.Second
 			b := open(t, memory(t, 10), all(with(k), idle(time.Hour)))
-			result := make(chan error, 1)
+			result, waiting := make(chan error, 1), wait.Context(t)
 			go func() {
-				_, err := b.Call(within(t, 10*time.Second), post("a", "/hold"))
+				_, err := b.Call(waiting, post("a", "/hold"))
 				result <- err
 			}()
-			began := time.Now()
 			end(h, b)
-			if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || time.Since(began) > 8*time.Second {
-				t.Errorf("got %v after %v", err, time.Since(began))
+			if err := <-result; !errors.Is(err, actors.ErrUnknownOutcome) || waiting.Err() != nil {
+				t.Errorf("got %v, and the caller's context has %v; want the room to give up first", err, waiting.Err())
 			}
 			if _, err := b.ask("a", "/give?late"); err != nil && !errors.Is(err, actors.ErrFailed) {
 				t.Errorf("answered too late: %v", err)

@@ -16,6 +16,7 @@ import (
 // from it. The late answer must not be mistaken for that of a request that the node has sent after
 // the restart.
 func TestLateAnswerAfterARestart(t *testing.T) {
+	t.Parallel()
 	var s script
 	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
 	rooms := f.rooms("n2", 2)
@@ -62,9 +63,10 @@ func TestLateAnswerAfterARestart(t *testing.T) {
 // repetition finds the mailbox full. The caller must not be told that its message was refused,
 // because the first attempt is in this mailbox.
 func TestRetryIsRefused(t *testing.T) {
+	t.Parallel()
 	start := newGate()
 	slow := kind(starter(func(*actors.Context) error { return start.pass() }))
-	f := &kindCluster{kind: slow, testCluster: newClusterOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), "n1", "n2", "n3")}
+	f := &kindCluster{kind: slow, testCluster: newClusterOf(t, all(with(slow), func(c *actors.Config) { c.Mailbox = 1 }), anyNodes(t)...)}
 	room, front := test(f.roomOf("n2")), f.nodes["n1"]
 	var err error
 	wait.Until(t, "the room has got the message", func() bool {

@@ -35,6 +35,7 @@ func TestSleepAndWake(t *testing.T) {
 
 // TestSleepLosesNothing publishes at intervals at which the room is just about to fall asleep.
 func TestSleepLosesNothing(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), func(c *actors.Config) { c.Idle = time.Millisecond })
 	s := b.connect(on("a")).greeted()
 	var work sync.WaitGroup

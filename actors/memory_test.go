@@ -17,6 +17,7 @@ import (
 // TestMemoryIsBounded publishes to more rooms than fit into memory. Rooms must leave memory in
 // time, and no message may be lost.
 func TestMemoryIsBounded(t *testing.T) {
+	t.Parallel()
 	const (
 		bound    = 2 << 20
 		rooms    = 60
@@ -26,7 +27,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) []*testNode{
 		"one node": func(t *testing.T) []*testNode { return []*testNode{open(t, memory(t, 10), small)} },
 		"three nodes": func(t *testing.T) []*testNode {
-			f := newClusterOf(t, small, "n1", "n2", "n3")
+			f := newClusterOf(t, small, anyNodes(t)...)
 			return []*testNode{f.nodes["n1"], f.nodes["n2"], f.nodes["n3"]}
 		},
 	} {

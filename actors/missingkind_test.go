@@ -14,6 +14,7 @@ import (
 // TestKindIsMissingAtANode checks a cluster in which one node lacks a kind. This happens while a
 // new version of a program replaces an old one.
 func TestKindIsMissingAtANode(t *testing.T) {
+	t.Parallel()
 	opened := 0
 	f := newClusterOf(t, func(c *actors.Config) {
 		if opened++; opened < 3 {

@@ -81,7 +81,8 @@ func (f *testCluster) userOf(owner string) string {
 // TestOneStreamAUserInACluster opens streams of a user at several nodes, while the room of the user
 // moves.
 func TestOneStreamAUserInACluster(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	n1, n3 := f.nodes["n1"], f.nodes["n3"]
 	user := f.userOf("n2")
 	room := f.roomOf("n1")

@@ -9,6 +9,7 @@ import (
 // TestUsersAcrossFronts opens streams of two users at all nodes, and checks that each node knows
 // them all.
 func TestUsersAcrossFronts(t *testing.T) {
+	t.Parallel()
 	f := newCluster(t, "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	mine := map[string]*stream{}
@@ -58,7 +59,8 @@ func TestUsersAcrossFronts(t *testing.T) {
 // TestPresenceAcrossFronts checks that streams are told about those at other nodes, also after
 // connections between the nodes broke, and after the owner of the room has died.
 func TestPresenceAcrossFronts(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n2")
 	n1, n3 := f.nodes["n1"], f.nodes["n3"]
 	at1 := n1.watch(watching("w1", room))
@@ -89,7 +91,8 @@ func TestPresenceAcrossFronts(t *testing.T) {
 // TestPresenceOfAFrontThatIsGone kills a node that does not own the room. When it has left the
 // ring, its streams must be gone.
 func TestPresenceOfAFrontThatIsGone(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := f.roomOf("n2")
 	at1, at2 := f.nodes["n1"].watch(watching("w1", room)), f.nodes["n2"].watch(watching("w2", room))
 	for _, client := range []string{"x", "y", "z"} {

@@ -219,6 +219,7 @@ func TestBuiltInKindsAreTaken(t *testing.T) {
 
 // TestExpiry checks that a stream is told before it expires, and again when it does.
 func TestExpiry(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), nil)
 	end := time.Now().Add(300 * time.Millisecond)
 	at := end.UTC().Format("2006-01-02T15:04:05.000Z")

@@ -31,6 +31,7 @@ func (f *kindCluster) listen(room string) map[string]*stream {
 // TestPresenceMovesWithTheRoom kills the owner of a room, which has streams itself. The behaviour
 // must be told that these have ended, and nothing about those at other nodes.
 func TestPresenceMovesWithTheRoom(t *testing.T) {
+	t.Parallel()
 	w := &watcher{t: t}
 	f := newKindCluster(t, kind(w), "n1", "n2", "n3")
 	room := f.roomOf("n2")
@@ -51,6 +52,7 @@ func TestPresenceMovesWithTheRoom(t *testing.T) {
 // TestPresenceOfAFrontThatDies kills a node that does not own the room. The behaviour must be told
 // that its streams have ended, and no others.
 func TestPresenceOfAFrontThatDies(t *testing.T) {
+	t.Parallel()
 	w := &watcher{t: t}
 	f := newKindCluster(t, kind(w), "n1", "n2", "n3")
 	room := f.roomOf("n2")

@@ -13,6 +13,7 @@ import (
 )
 
 func TestPresenceEvents(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), nil)
 	quiet := b.connect(whose("anna", "quiet", "a")).greeted()
 	w := b.watch(watching("w", "a"))
@@ -87,6 +88,7 @@ func TestPlainFramingHasNoPresence(t *testing.T) {
 // TestPresenceOfABurst opens many streams at the same time. One event must announce several of
 // them.
 func TestPresenceOfABurst(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), nil)
 	w := b.watch(watching("w", "a"))
 	w.sees("w")
@@ -112,6 +114,7 @@ func TestPresenceOfABurst(t *testing.T) {
 // TestPresenceAcrossSleepOfTheRoom opens and closes streams while the room sleeps. They must be
 // announced, too.
 func TestPresenceAcrossSleepOfTheRoom(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), all(idle(5*time.Millisecond), func(c *actors.Config) { c.Linger = time.Millisecond }))
 	w := b.watch(watching("w", "a"))
 	w.sees("w")

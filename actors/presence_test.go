@@ -64,6 +64,7 @@ func TestPresenceOfTheLast(t *testing.T) {
 // TestPresenceFails lets Connect fail. It must not be repeated, what it has stored is undone, and
 // the behaviour is still told when the stream ends.
 func TestPresenceFails(t *testing.T) {
+	t.Parallel()
 	for name, fail := range map[string]func(actors.Subscriber) error{
 		"error": func(actors.Subscriber) error { return errors.New("no") },
 		"panic": func(actors.Subscriber) error { panic("no") },
@@ -114,6 +115,7 @@ func TestPresenceAndKick(t *testing.T) {
 // TestPresenceOfManyStreams opens many streams and closes them at the same time, with calls in
 // between that panic.
 func TestPresenceOfManyStreams(t *testing.T) {
+	t.Parallel()
 	w := &watcher{t: t}
 	b := open(t, memory(t, 10), with(kind(w)))
 	const clients, each = 20, 5
@@ -151,6 +153,7 @@ func TestPresenceOfManyStreams(t *testing.T) {
 
 // TestPresenceByHalf checks behaviours that have only Connect, only Disconnect, or neither.
 func TestPresenceByHalf(t *testing.T) {
+	t.Parallel()
 	for name, of := range map[string]func(*watcher) any{
 		"connect": func(w *watcher) any {
 			return struct {

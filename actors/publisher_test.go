@@ -282,6 +282,7 @@ func TestManyKeysUnderWay(t *testing.T) {
 // TestPublisherIsKnown publishes through each node to rooms of each node. The code of the room must
 // see who publishes, and separately for which user the message is.
 func TestPublisherIsKnown(t *testing.T) {
+	t.Parallel()
 	seen := make(chan actors.Message, 1)
 	f := newKindCluster(t, kind(publisher(func(_ *actors.Context, m *actors.Message) error {
 		seen <- *m

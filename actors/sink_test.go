@@ -276,8 +276,9 @@ func (f *testCluster) any() *testNode {
 // There must be one event for each stream that opens or ends, and one each for the first and the
 // last.
 func TestHooks(t *testing.T) {
+	t.Parallel()
 	c := newCollector()
-	f := newClusterOf(t, func(cfg *actors.Config) { cfg.Hooks, cfg.HookJoins = c, true }, "n1", "n2", "n3")
+	f := newClusterOf(t, func(cfg *actors.Config) { cfg.Hooks, cfg.HookJoins = c, true }, anyNodes(t)...)
 	room := f.roomOf("n2")
 	var streams []*stream
 	for _, name := range []string{"n1", "n3"} {

@@ -45,7 +45,8 @@ func TestSource(t *testing.T) {
 
 // TestSourceOutlivesItsOwner continues with a source after the owner of the room has died.
 func TestSourceOutlivesItsOwner(t *testing.T) {
-	f := newCluster(t, "n1", "n2", "n3")
+	t.Parallel()
+	f := newCluster(t, anyNodes(t)...)
 	room := key(f.roomOf("n2"))
 	for offset := range uint64(5) {
 		if r, err := f.nodes["n1"].Publish(ctx(t), from(room, "s", offset)); err != nil || r.ID.Seq != offset+1 {

@@ -186,6 +186,7 @@ func TestTransactionAndAlarm(t *testing.T) {
 // TestTurnSize stores as much in one call as a commit accepts, and then too much. What is too much
 // is refused as a whole, and everything else is committed.
 func TestTurnSize(t *testing.T) {
+	t.Parallel()
 	var s script
 	k := kind(&s)
 	k.Storage = actors.MaxStorage

@@ -12,6 +12,7 @@ import (
 // TestCallsInACircle lets two rooms pass a request on to each other, which must end with an error.
 // But a room may call another one as often as it wants, if it waits for the answer each time.
 func TestCallsInACircle(t *testing.T) {
+	t.Parallel()
 	var s script
 	var calls atomic.Int32
 	stopped := make(chan error, 1)

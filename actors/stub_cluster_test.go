@@ -16,8 +16,9 @@ import (
 
 // TestStubAcrossNodes calls rooms of all nodes from rooms of all nodes.
 func TestStubAcrossNodes(t *testing.T) {
+	t.Parallel()
 	var s script
-	f := newKindCluster(t, kind(&s), "n1", "n2", "n3")
+	f := newKindCluster(t, kind(&s), anyNodes(t)...)
 	s.on("/who", func(c *actors.Context, w http.ResponseWriter, r *http.Request) error {
 		_, err := fmt.Fprint(w, c.Name(), " by ", r.Header.Get("Parlor-Caller"))
 		return err
@@ -55,6 +56,7 @@ func TestStubAcrossNodes(t *testing.T) {
 // be made once, in order, and be answered. The dead node has no replica of the room that calls, so
 // that room is not interrupted.
 func TestStubSurvivesTheOtherRoomsOwner(t *testing.T) {
+	t.Parallel()
 	var s script
 	f := newKindCluster(t, kind(&s), "n1", "n2", "n3", "n4")
 	var from string

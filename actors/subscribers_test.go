@@ -142,7 +142,8 @@ var errNotInvited = actors.Refuse(http.StatusForbidden, "not_invited", "You are 
 
 // TestBeforeConnect checks at each node that there is a stream only if all its rooms agree.
 func TestBeforeConnect(t *testing.T) {
-	f := newKindCluster(t, kind(guestList{}), "n1", "n2", "n3")
+	t.Parallel()
+	f := newKindCluster(t, kind(guestList{}), anyNodes(t)...)
 	for name, b := range f.nodes {
 		for _, c := range []struct {
 			user, client string

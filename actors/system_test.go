@@ -367,6 +367,7 @@ func TestUpdates(t *testing.T) {
 }
 
 func TestHeartbeats(t *testing.T) {
+	t.Parallel()
 	b := open(t, memory(t, 10), func(c *actors.Config) { c.Heartbeat = 80 * time.Millisecond })
 	r := b.publish("a", 1)
 	req := resume(r.ID.String(), "a")

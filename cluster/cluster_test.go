@@ -58,6 +58,7 @@ func TestFormInAnyOrder(t *testing.T) {
 }
 
 func TestAloneAtOnce(t *testing.T) {
+	t.Parallel()
 	n := clustertest.New(t, func(c *cluster.Config) { c.Join = nil }, "n1")
 	n.Start("n1")
 	n.Ring("n1")
@@ -79,6 +80,7 @@ func TestAloneAtOnce(t *testing.T) {
 }
 
 func TestKilledNodeLeavesTheRingAndComesBackAsLearner(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	for _, role := range []string{"follower", "leader"} {
 		victim := n.Leader()
@@ -142,6 +144,7 @@ func TestAllRestart(t *testing.T) {
 }
 
 func TestFourthNodeLearnsThenHolds(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	n.Add("n4")
 	n.Start("n4")
@@ -167,6 +170,7 @@ func TestFourthNodeLearnsThenHolds(t *testing.T) {
 }
 
 func TestLeave(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	for _, name := range []string{n.Leader(), ""} {
 		if name == "" {
@@ -189,6 +193,7 @@ func TestLeave(t *testing.T) {
 }
 
 func TestMinorityChangesNothing(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	before := n.Node("n1").View()
 	n.Kill("n2", "n3")
@@ -202,6 +207,7 @@ func TestMinorityChangesNothing(t *testing.T) {
 }
 
 func TestEmptiedDiskIsAnotherServer(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	n.Kill("n3")
 	n.NextLife("n3")
@@ -232,6 +238,7 @@ func handedOver(v *cluster.View) bool {
 // TestOldRingWaitsForMissingReplicas kills a node whose replicas are needed, because another
 // node has lost its own. The old ring must wait for it.
 func TestOldRingWaitsForMissingReplicas(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	n.Kill("n3", "n1")
 	n.NextLife("n3")
@@ -298,6 +305,7 @@ func TestNewcomersThatDoNotFit(t *testing.T) {
 }
 
 func TestForeignCluster(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	other := clustertest.New(t, func(c *cluster.Config) { c.Join, c.Name = nil, n.Node("n1").Config.Name }, "m1")
 	other.Start("m1")
@@ -312,6 +320,7 @@ func TestForeignCluster(t *testing.T) {
 }
 
 func TestSettingsAreFixedWhenTheClusterIsFormed(t *testing.T) {
+	t.Parallel()
 	n := clustertest.New(t, func(c *cluster.Config) { c.Join = nil }, "n1")
 	n.Start("n1")
 	n.Ring("n1")
@@ -328,6 +337,7 @@ func TestSettingsAreFixedWhenTheClusterIsFormed(t *testing.T) {
 }
 
 func TestFrontsJoinAndLeave(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	front := n.Add("f1")
 	front.Config.Roles = []cluster.Role{cluster.RoleFront}
@@ -344,6 +354,7 @@ func TestFrontsJoinAndLeave(t *testing.T) {
 // TestWithKeys runs three nodes with certificates and encrypted gossip. Nodes without keys, or with
 // the certificate of another authority, can't join.
 func TestWithKeys(t *testing.T) {
+	t.Parallel()
 	ca, key := clustertest.NewAuthority(t), gossip.NewKey()
 	n := clustertest.New(t, func(c *cluster.Config) {
 		c.TLS, c.Keys = ca.Issue(c.Node), [][]byte{key}
@@ -379,6 +390,7 @@ func TestWithKeys(t *testing.T) {
 
 // TestBrokenConnectionIsNoCrash reports living nodes as crashed.
 func TestBrokenConnectionIsNoCrash(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	version := n.Node("n1").View().Ring().Version()
 	for range 20 {

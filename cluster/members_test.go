@@ -13,6 +13,7 @@ import (
 
 // TestMembersAndMetrics checks what operators see of a killed node, a full member and a new node.
 func TestMembersAndMetrics(t *testing.T) {
+	t.Parallel()
 	registry := prometheus.NewRegistry()
 	n := clustertest.New(t, func(c *cluster.Config) {
 		c.HTTP = "http://" + c.Node
@@ -60,6 +61,7 @@ func TestMembersAndMetrics(t *testing.T) {
 // TestMetricsDuringStart reads each metric as soon as it is registered. After a restart the node knows
 // its ring from the disk, so the metric quorate asks Raft, which must be open by then.
 func TestMetricsDuringStart(t *testing.T) {
+	t.Parallel()
 	n := clustertest.New(t, func(c *cluster.Config) { c.Registerer = scrapingRegistry{prometheus.NewRegistry()} }, "n1")
 	n.Node("n1").Config.Join = nil // so that it does not wait for other nodes
 	for range 2 {

@@ -8,6 +8,7 @@ import (
 )
 
 func TestNodeInTroubleHoldsNothing(t *testing.T) {
+	t.Parallel()
 	n := three(t)
 	leader := n.Leader()
 	node := n.Node(leader)
@@ -34,6 +35,7 @@ func TestNodeInTroubleHoldsNothing(t *testing.T) {
 }
 
 func TestWaitingNamesWhoIsMissing(t *testing.T) {
+	t.Parallel()
 	n := clustertest.New(t, nil, "n1", "n2", "n3")
 	n.Start("n1", "n2")
 	n.Eventually("two are here", func() bool { return strings.Contains(n.Node("n1").Waiting(), "2 of 3 nodes are in contact: n1, n2") })

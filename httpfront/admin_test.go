@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -19,6 +20,7 @@ import (
 // startAdmin serves the admin address of srv until the end of the test.
 func startAdmin(t *testing.T, srv *httpfront.Server, g prometheus.Gatherer) string {
 	t.Helper()
+	axes.OnlyOver(t, axes.Plain)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

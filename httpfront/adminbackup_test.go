@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -83,6 +84,7 @@ func TestBackupThatFails(t *testing.T) {
 // TestBackupsTakeTurns checks that there is only one backup at a time, and that it ends with the
 // server.
 func TestBackupsTakeTurns(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain)
 	begun, ended := make(chan struct{}), make(chan error, 1)
 	srv, _ := start(t, &fakeRooms{}, backupOf(func(ctx context.Context, _ io.Writer) error {
 		close(begun)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -201,12 +202,15 @@ func TestBadInput(t *testing.T) {
 	for group, cases := range groups {
 		for _, tc := range cases {
 			t.Run(group+"/"+tc.name, func(t *testing.T) {
+				if group == "http" {
+					axes.OnlyOver(t, axes.Plain, axes.TLS)
+				}
 				before := rooms.reached()
 				r := roundTrip(t, addr, tc.raw)
 				if code := r.code(t); r.status != tc.status || code != tc.code {
 					t.Errorf("got %d %q, want %d %q: %s", r.status, code, tc.status, tc.code, r.body)
 				}
-				if r.closed != tc.closed {
+				if tc.closed && r.kept || !tc.closed && r.closed {
 					t.Errorf("closed %v, want %v", r.closed, tc.closed)
 				}
 				if r.header.Get("Cache-Control") != "no-store" || r.header.Get("Access-Control-Allow-Origin") != "*" {
@@ -270,6 +274,7 @@ func TestHosts(t *testing.T) {
 
 // TestSlow checks that the server closes the connection if any part of a request is late.
 func TestSlow(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	for _, tc := range []struct{ name, sent string }{
 		{"nothing", ""},
 		{"half a line", "GET /conn"},
@@ -304,6 +309,7 @@ func TestSlow(t *testing.T) {
 
 // TestSlowlySentRequest checks that a client can't extend the time for the headers by sending single bytes.
 func TestSlowlySentRequest(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	_, addr := start(t, &fakeRooms{}, func(c *httpfront.Config) { c.HeadTimeout = 100 * time.Millisecond })
 	conn := dial(t, addr)
 	if _, err := io.WriteString(conn, "GET /connect HTTP/1.1\r\nHost: x\r\nX: "); err != nil {
@@ -359,6 +365,7 @@ func TestManyHeaders(t *testing.T) {
 }
 
 func TestContinue(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	rooms := &fakeRooms{}
 	_, addr := start(t, rooms)
 	conn := dial(t, addr)
@@ -384,6 +391,7 @@ func TestContinue(t *testing.T) {
 // TestTrailingBytes checks that bytes after the request for a stream are not treated as another
 // request.
 func TestTrailingBytes(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	rooms := &fakeRooms{}
 	_, addr := start(t, rooms)
 	conn := dial(t, addr)

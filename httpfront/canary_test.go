@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -51,6 +52,7 @@ func canaries(token string) []string {
 // TestCanary sends tokens with all types of requests, and searches all output of the server for
 // them.
 func TestCanary(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	s := newSigner(t)
 	rooms := &fakeRooms{
 		publish: func(_ context.Context, p actors.Publication) (actors.Receipt, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence"
@@ -98,7 +99,7 @@ func TestTemporaryErrorMakesClientReconnect(t *testing.T) {
 		for _, target := range []string{"/connect", "/events"} {
 			r := roundTrip(t, addr, get(target, ""))
 			match := want.FindSubmatch(r.body)
-			if r.status != 200 || !r.closed || !r.broken || match == nil ||
+			if r.status != 200 || r.kept || !r.broken || match == nil ||
 				r.header.Get("Content-Type") != "text/event-stream;charset=utf-8" ||
 				r.header.Get("Cache-Control") != "no-cache, no-transform, no-store, private" || r.header.Get("X-Accel-Buffering") != "no" ||
 				r.header.Get("Access-Control-Allow-Origin") != "*" {
@@ -136,6 +137,7 @@ func TestSubscribeTimeout(t *testing.T) {
 // TestAttach checks that a stream gets the bare connection without deadlines, and that this
 // connection stays open after the request.
 func TestAttach(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain)
 	streams := make(chan *fakeStream, 1)
 	rooms := &fakeRooms{subscribe: func(_ context.Context, r actors.SubscribeRequest) (httpfront.Stream, error) {
 		s := &fakeStream{keep: true, body: "hello\n", closed: r.Closed}
@@ -189,7 +191,7 @@ func TestSubscribePanics(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	rooms := &fakeRooms{subscribe: func(context.Context, actors.SubscribeRequest) (httpfront.Stream, error) { panic("subscribe") }}
 	_, addr := start(t, rooms, func(c *httpfront.Config) { c.Registry = reg })
-	if r := roundTrip(t, addr, get("/connect", "")); r.status != 500 || !r.closed {
+	if r := roundTrip(t, addr, get("/connect", "")); r.status != 500 || r.kept {
 		t.Errorf("got %d %s", r.status, r.body)
 	}
 	if got := scrape(reg); !strings.Contains(got, "\nparlor_http_streams 0\n") {

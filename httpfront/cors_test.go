@@ -91,7 +91,8 @@ func TestCORS(t *testing.T) {
 				if got := r.header.Get("Access-Control-Allow-Credentials"); got != credentials {
 					t.Errorf("%s: credentials %q", name, got)
 				}
-				if got := r.header.Get("Access-Control-Expose-Headers"); got != "*" && !strings.Contains(got, "Retry-After") && r.header.Get("Connection") != "keep-alive" {
+				stream := strings.HasPrefix(r.header.Get("Content-Type"), "text/event-stream")
+				if got := r.header.Get("Access-Control-Expose-Headers"); got != "*" && !strings.Contains(got, "Retry-After") && !stream {
 					t.Errorf("%s: exposed %q", name, got)
 				}
 			}

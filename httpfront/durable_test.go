@@ -32,7 +32,7 @@ func send(t *testing.T, method, url, body string, header ...string) (*http.Respo
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	res, err := http.DefaultClient.Do(r)
+	res, err := newClient(t).Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,8 +47,9 @@ func send(t *testing.T, method, url, body string, header ...string) (*http.Respo
 // TestDurableStream follows a stream as an EventSource does: it comes back with the last id, misses
 // nothing, and stays away once the stream is closed.
 func TestDurableStream(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
-	url := "http://" + addr + "/v1/stream/chats/7%20a"
+	url := urlOf(t, addr) + "/v1/stream/chats/7%20a"
 	plain := []string{"Content-Type", "text/plain"}
 	if res, _ := send(t, "PUT", url, "one", plain...); res.StatusCode != http.StatusCreated || res.Header.Get("Location") != url {
 		t.Fatalf("create: %d at %q", res.StatusCode, res.Header.Get("Location"))
@@ -90,8 +91,9 @@ func TestDurableStream(t *testing.T) {
 
 // TestDurableReadHeaders checks that data has an entity tag, and that a browser would not run it.
 func TestDurableReadHeaders(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
-	url := "http://" + addr + "/v1/stream/page"
+	url := urlOf(t, addr) + "/v1/stream/page"
 	send(t, "PUT", url, "<p>Hello", "Content-Type", "text/html")
 	for _, query := range []string{"?offset=-1", "?offset=-1&live=long-poll"} {
 		res, _ := send(t, "GET", url+query, "")
@@ -114,7 +116,7 @@ func follow(t *testing.T, url, last, more string) (line func() string) {
 	if last != "" {
 		r.Header.Set("Last-Event-ID", last)
 	}
-	res, err := http.DefaultClient.Do(r)
+	res, err := newClient(t).Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +124,7 @@ func follow(t *testing.T, url, last, more string) (line func() string) {
 	if res.StatusCode != http.StatusOK || !strings.HasPrefix(res.Header.Get("Content-Type"), "text/event-stream") {
 		t.Fatalf("the event stream is answered with %d %q", res.StatusCode, res.Header.Get("Content-Type"))
 	}
-	if !res.Close {
+	if res.ProtoMajor == 1 && !res.Close {
 		t.Error("the head does not say that the connection is closed after the stream, so that a client would use it again")
 	}
 	lines := bufio.NewReader(res.Body)
@@ -139,6 +141,7 @@ func follow(t *testing.T, url, last, more string) (line func() string) {
 // TestDurableTicket reads a stream with the same ticket again and again, at another node than the one
 // that issued it. The ticket is good for nothing else.
 func TestDurableTicket(t *testing.T) {
+	t.Parallel()
 	s := newSigner(t)
 	rooms := realRooms{openSystem(t, durable.Kind())}
 	with := func(c *httpfront.Config) { c.Tickets = ticket.New(rooms.System) }
@@ -169,7 +172,7 @@ func TestDurableTicket(t *testing.T) {
 	}
 	one := issue(mine)
 	for range 3 {
-		line := follow(t, "http://"+there+"/v1/stream/jobs/7", "", "&ticket="+one)
+		line := follow(t, urlOf(t, there)+"/v1/stream/jobs/7", "", "&ticket="+one)
 		for line() != "data:data" {
 		}
 	}
@@ -228,7 +231,7 @@ func TestDurableLimits(t *testing.T) {
 	}
 	const live = "?offset=-1&live=sse"
 	addr = limited(func(c *httpfront.Config) { c.MaxStreamsPerRoom = 1 })
-	follow(t, "http://"+addr+one, "", "")
+	follow(t, urlOf(t, addr)+one, "", "")
 	if opens(t, addr, one+live, "") || !opens(t, addr, two+live, "") {
 		t.Error("only one reader of each stream should be allowed")
 	}
@@ -247,7 +250,7 @@ func TestDurableMetrics(t *testing.T) {
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, func(c *httpfront.Config) { c.Registry = registry })
 	roundTrip(t, addr, post("/v1/stream/a", "", "refused"))
 	roundTrip(t, addr, "PUT /v1/stream/a HTTP/1.1\r\nHost: x\r\nContent-Type: text/plain\r\nContent-Length: 3\r\n\r\none")
-	line := follow(t, "http://"+addr+"/v1/stream/a", "", "")
+	line := follow(t, urlOf(t, addr)+"/v1/stream/a", "", "")
 	for line() != "data:one" {
 	}
 	metrics := make(map[string]float64)
@@ -321,8 +324,9 @@ func TestDurableCORS(t *testing.T) {
 // TestDurableFollowers opens event streams while others append. Each of them gets everything once,
 // wherever it begins.
 func TestDurableFollowers(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
-	url := "http://" + addr + "/v1/stream/many"
+	url := urlOf(t, addr) + "/v1/stream/many"
 	plain := []string{"Content-Type", "text/plain"}
 	send(t, "PUT", url, "", plain...)
 	var want strings.Builder
@@ -340,7 +344,7 @@ func TestDurableFollowers(t *testing.T) {
 			offset, begin = res.Header.Get(durable.HeaderNext), want.Len()
 		}
 		go func() {
-			res, err := http.Get(url + "?live=sse&offset=" + offset)
+			res, err := newClient(t).Get(url + "?live=sse&offset=" + offset)
 			if err != nil {
 				got <- err.Error()
 				return
@@ -369,9 +373,10 @@ func TestDurableFollowers(t *testing.T) {
 // TestDurableRights checks that tokens grant streams by their paths, also those that a fork
 // continues.
 func TestDurableRights(t *testing.T) {
+	t.Parallel()
 	s := newSigner(t)
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, s.guard)
-	streams := "http://" + addr + "/v1/stream/"
+	streams := urlOf(t, addr) + "/v1/stream/"
 	token := func(publish string) string {
 		return "Bearer " + s.token(claimSet{"exp": time.Now().Add(time.Hour).Unix(), "parlor": claimSet{
 			"kinds": []string{durable.KindName}, "publish": []string{publish}, "subscribe": []string{"open/*"},
@@ -421,9 +426,10 @@ func (silentRooms) Call(context.Context, actors.Call) (actors.Reply, error) {
 
 // TestDurableWithoutAnswer checks that only the outcome of a change is unknown, and never that of a read.
 func TestDurableWithoutAnswer(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, silentRooms{realRooms{openSystem(t, durable.Kind())}})
 	for method, want := range map[string]int{"GET": 503, "HEAD": 503, "POST": 504, "DELETE": 504} {
-		if res, body := send(t, method, "http://"+addr+"/v1/stream/a", ""); res.StatusCode != want {
+		if res, body := send(t, method, urlOf(t, addr)+"/v1/stream/a", ""); res.StatusCode != want {
 			t.Errorf("%s: %d %s, want %d", method, res.StatusCode, body, want)
 		}
 	}
@@ -431,8 +437,9 @@ func TestDurableWithoutAnswer(t *testing.T) {
 
 // TestDurableQuery checks that a misspelt parameter is refused, and one of somebody else is not.
 func TestDurableQuery(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
-	url := "http://" + addr + "/v1/stream/a"
+	url := urlOf(t, addr) + "/v1/stream/a"
 	send(t, "PUT", url, "one", "Content-Type", "text/plain")
 	for query, want := range map[string]int{
 		"": 200, "?offset=-1": 200, "?offset=-1&channel=7&_=1": 200,

@@ -13,6 +13,7 @@ import (
 
 // TestStreamList checks who may see the list of streams, and that it has those that begin with a text.
 func TestStreamList(t *testing.T) {
+	t.Parallel()
 	s := newSigner(t)
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, s.guard)
 	grant := func(subscribe string, kinds ...string) string {
@@ -20,13 +21,13 @@ func TestStreamList(t *testing.T) {
 	}
 	operator := grant("*", "*")
 	for _, path := range []string{"jobs/2", "jobs/1", "chat"} {
-		if res, body := send(t, "PUT", "http://"+addr+"/v1/stream/"+path, "", "Authorization", operator); res.StatusCode != http.StatusCreated {
+		if res, body := send(t, "PUT", urlOf(t, addr)+"/v1/stream/"+path, "", "Authorization", operator); res.StatusCode != http.StatusCreated {
 			t.Fatalf("%s is created with %d %s", path, res.StatusCode, body)
 		}
 	}
 	const all = `{"streams":[{"path":"chat"},{"path":"jobs/1"},{"path":"jobs/2"}],"next":""}`
 	wait.Eventually(t, "the list has all streams", func() error {
-		if _, got := send(t, "GET", "http://"+addr+"/streams", "", "Authorization", operator); got != all {
+		if _, got := send(t, "GET", urlOf(t, addr)+"/streams", "", "Authorization", operator); got != all {
 			return fmt.Errorf("the list is %s, want %s", got, all)
 		}
 		return nil
@@ -49,7 +50,7 @@ func TestStreamList(t *testing.T) {
 		if tt.token != "" {
 			header = []string{"Authorization", tt.token}
 		}
-		res, body := send(t, "GET", "http://"+addr+"/streams"+tt.query, "", header...)
+		res, body := send(t, "GET", urlOf(t, addr)+"/streams"+tt.query, "", header...)
 		if res.StatusCode != tt.want || tt.body != "" && body != tt.body || tt.body == "" && strings.Contains(body, "jobs/1") {
 			t.Errorf("%.40q is answered with %d %s, want %d %s", tt.query, res.StatusCode, body, tt.want, tt.body)
 		}
@@ -58,8 +59,9 @@ func TestStreamList(t *testing.T) {
 
 // TestStreamListOfProgram checks that a program keeps a route at the path of the list.
 func TestStreamListOfProgram(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind())}, withRoutes(httpfront.Route{Method: "GET", Pattern: "/streams", Handler: textHandler("mine")}))
-	if res, body := send(t, "GET", "http://"+addr+"/streams", ""); body != "mine" {
+	if res, body := send(t, "GET", urlOf(t, addr)+"/streams", ""); body != "mine" {
 		t.Errorf("the program's route is answered with %d %s", res.StatusCode, body)
 	}
 }

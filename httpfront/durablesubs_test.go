@@ -14,6 +14,7 @@ import (
 // TestSubscriptionRights checks that a subscription shows nobody a stream that the client may not read,
 // and appends to no stream to which its creator may not append.
 func TestSubscriptionRights(t *testing.T) {
+	t.Parallel()
 	s := newSigner(t)
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind(), durable.Subscriptions())}, s.guard)
 	token := func(publish, subscribe string) string {
@@ -63,11 +64,11 @@ func TestSubscriptionRights(t *testing.T) {
 		if tt.token != "" {
 			header = append(header, "Authorization", tt.token)
 		}
-		if res, got := send(t, tt.method, "http://"+addr+"/v1/stream/__ds/subscriptions/"+tt.path, tt.body, header...); res.StatusCode != tt.want {
+		if res, got := send(t, tt.method, urlOf(t, addr)+"/v1/stream/__ds/subscriptions/"+tt.path, tt.body, header...); res.StatusCode != tt.want {
 			t.Errorf("%s %s %s is answered with %d %s, want %d", tt.method, tt.path, tt.body, res.StatusCode, got, tt.want)
 		}
 	}
-	if res, body := send(t, "GET", "http://"+addr+"/v1/stream/__ds/jwks.json", ""); res.StatusCode != http.StatusOK || !strings.Contains(body, `"kid":"ds_`) {
+	if res, body := send(t, "GET", urlOf(t, addr)+"/v1/stream/__ds/jwks.json", ""); res.StatusCode != http.StatusOK || !strings.Contains(body, `"kid":"ds_`) {
 		t.Errorf("the keys are answered with %d %s", res.StatusCode, body)
 	}
 	readsAll := s.token(claimSet{"parlor": claimSet{"kinds": []string{"*"}, "subscribe": []string{"*"}}})
@@ -76,7 +77,7 @@ func TestSubscriptionRights(t *testing.T) {
 		if token != "" {
 			header = []string{"Authorization", token}
 		}
-		if res, body := send(t, "POST", "http://"+addr+"/streams/signing-keys", "", header...); res.StatusCode != want || strings.Contains(body, `"kid":"ds_`) != (want == 200) {
+		if res, body := send(t, "POST", urlOf(t, addr)+"/streams/signing-keys", "", header...); res.StatusCode != want || strings.Contains(body, `"kid":"ds_`) != (want == 200) {
 			t.Errorf("a request for a new key is answered with %d %s, want %d", res.StatusCode, body, want)
 		}
 	}
@@ -84,6 +85,7 @@ func TestSubscriptionRights(t *testing.T) {
 
 // TestWebhooksFromElsewhere checks that only clients on the machine of the server can name a webhook there.
 func TestWebhooksFromElsewhere(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind(), durable.Subscriptions())})
 	const config = `{"type":"webhook","pattern":"*","webhook":{"url":"http://localhost:1/"}}`
 	for forwarded, want := range map[string]int{"": 201, "192.0.2.1": 400} {
@@ -91,7 +93,7 @@ func TestWebhooksFromElsewhere(t *testing.T) {
 		if forwarded != "" {
 			header = append(header, "X-Forwarded-For", forwarded)
 		}
-		res, body := send(t, "PUT", "http://"+addr+"/v1/stream/__ds/subscriptions/of"+forwarded, config, header...)
+		res, body := send(t, "PUT", urlOf(t, addr)+"/v1/stream/__ds/subscriptions/of"+forwarded, config, header...)
 		var answer struct {
 			Webhook struct {
 				Signing struct {
@@ -103,7 +105,7 @@ func TestWebhooksFromElsewhere(t *testing.T) {
 		if err := json.Unmarshal([]byte(body), &answer); err != nil || res.StatusCode != want || want == 400 && answer.Error.Code != "WEBHOOK_URL_REJECTED" {
 			t.Errorf("a client at %q is answered with %d %s, want %d", forwarded, res.StatusCode, body, want)
 		}
-		if got := answer.Webhook.Signing.URL; want == 201 && got != "http://"+addr+"/v1/stream/__ds/jwks.json" {
+		if got := answer.Webhook.Signing.URL; want == 201 && got != urlOf(t, addr)+"/v1/stream/__ds/jwks.json" {
 			t.Errorf("the keys are said to be at %q", got)
 		}
 	}
@@ -112,14 +114,15 @@ func TestWebhooksFromElsewhere(t *testing.T) {
 // TestDurableURLsBehindProxy checks that URLs in answers begin with https if a proxy has ended TLS.
 // Workers send their tokens to the URLs of a subscription.
 func TestDurableURLsBehindProxy(t *testing.T) {
+	t.Parallel()
 	_, addr := start(t, realRooms{openSystem(t, durable.Kind(), durable.Subscriptions())})
 	root := addr + "/v1/stream/"
-	res, _ := send(t, "PUT", "http://"+root+"a", "", "X-Forwarded-Proto", "https")
+	res, _ := send(t, "PUT", urlOf(t, root)+"a", "", "X-Forwarded-Proto", "https")
 	if got, want := res.Header.Get("Location"), "https://"+root+"a"; got != want {
 		t.Errorf("the new stream is at %q, want %q", got, want)
 	}
 	config := `{"type":"webhook","streams":["a"],"webhook":{"url":"http://` + addr + `/unused"}}`
-	_, body := send(t, "PUT", "http://"+root+durable.SubscriptionsURL+"s", config, "X-Forwarded-Proto", "https, http")
+	_, body := send(t, "PUT", urlOf(t, root)+durable.SubscriptionsURL+"s", config, "X-Forwarded-Proto", "https, http")
 	if want := "https://" + root + durable.KeysURL; !strings.Contains(body, want) {
 		t.Errorf("the subscription is %s, want its keys at %s", body, want)
 	}

@@ -75,7 +75,11 @@ func TestCall(t *testing.T) {
 			if r := roundTrip(t, addr, tc.raw); r.status != 200 {
 				t.Fatalf("got %d %s", r.status, r.body)
 			}
-			if got := rooms.lastCall(t); !reflect.DeepEqual(got, tc.want) {
+			got := rooms.lastCall(t)
+			if len(got.Body) == 0 {
+				got.Body = nil
+			}
+			if !reflect.DeepEqual(got, tc.want) {
 				t.Errorf("got  %+v\nwant %+v", got, tc.want)
 			}
 		})

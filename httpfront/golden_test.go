@@ -10,11 +10,13 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
 // TestStreamHead checks the exact first bytes of a stream.
 func TestStreamHead(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	const (
 		begin = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream;charset=utf-8\r\n" +
 			"Cache-Control: no-cache, no-transform, no-store, private\r\nConnection: "

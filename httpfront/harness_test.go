@@ -14,6 +14,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -25,7 +27,7 @@ func TestMain(m *testing.M) {
 }
 
 // timeout limits each wait of a test. Only failing tests reach it.
-const timeout = 20 * time.Second
+const timeout = wait.Timeout
 
 // start serves rooms on loopback until the end of the test, and returns the address.
 func start(t testing.TB, rooms httpfront.Rooms, tweak ...func(*httpfront.Config)) (*httpfront.Server, string) {
@@ -47,11 +49,15 @@ func start(t testing.TB, rooms httpfront.Rooms, tweak ...func(*httpfront.Config)
 	return srv, ln.Addr().String()
 }
 
-// serve runs srv on ln until the end of the test.
+// serve runs srv on ln until the end of the test, for the test's kind of connection.
 func serve(t testing.TB, srv *httpfront.Server, ln net.Listener) {
 	t.Helper()
 	done := make(chan error, 1)
-	go func() { done <- srv.Serve(ln) }()
+	if axes.ConnectionOf(t) == axes.Plain {
+		go func() { done <- srv.Serve(ln) }()
+	} else {
+		go func() { done <- srv.ServeTLS(ln, axes.ServerTLS()) }()
+	}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
@@ -64,13 +70,30 @@ func serve(t testing.TB, srv *httpfront.Server, ln net.Listener) {
 	})
 }
 
-// dial connects to addr. The connection is closed at the end of the test.
+// urlOf returns the URL of the server at addr, without a path.
+func urlOf(t testing.TB, addr string) string { return axes.ConnectionOf(t).Scheme() + "://" + addr }
+
+// newClient returns a client for the test's kind of connection.
+func newClient(t testing.TB) *http.Client {
+	client := &http.Client{Transport: axes.ConnectionOf(t).Transport()}
+	t.Cleanup(client.CloseIdleConnections)
+	return client
+}
+
+// dial connects to addr. On every kind of connection, the test reads and writes the text of HTTP/1.1.
+// The connection is closed at the end of the test.
 func dial(t testing.TB, addr string) net.Conn {
+	t.Helper()
+	return dialOver(t, axes.ConnectionOf(t), addr)
+}
+
+func dialOver(t testing.TB, kind axes.Connection, addr string) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
+	conn = kind.Client(conn)
 	t.Cleanup(func() { _ = conn.Close() })
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		t.Fatal(err)
@@ -84,20 +107,29 @@ type reply struct {
 	header http.Header
 	body   []byte
 	broken bool // the body is a stream without its last chunk
-	closed bool // the server closed the connection after it
+
+	// After the answer, the server has closed the connection or kept it. With HTTP/2, a server has no
+	// reason to close a connection after a request, so kept is never set.
+	closed, kept bool
 }
 
 // roundTrip sends raw bytes on a new connection and reads one answer. If the server keeps the
 // connection open, it must also answer a second request.
 func roundTrip(t testing.TB, addr, raw string) reply {
 	t.Helper()
-	conn := dial(t, addr)
+	kind := axes.ConnectionOf(t).For(raw)
+	conn := dialOver(t, kind, addr)
 	defer conn.Close()
 	go func() { _, _ = io.WriteString(conn, raw) }()
 	br := bufio.NewReader(conn)
 	method, _, _ := strings.Cut(raw, " ")
 	r := readReply(t, br, method)
-	r.closed = isClosed(conn, br)
+	if kind == axes.HTTP2 {
+		r.closed = !r.broken && isClosed(conn, br)
+	} else {
+		r.closed = isClosed(conn, br)
+		r.kept = !r.closed
+	}
 	return r
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -34,6 +35,7 @@ func TestLaterMinorVersion(t *testing.T) {
 
 // TestExpect waits for the server's permission before it sends a body.
 func TestExpect(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	_, addr := start(t, &fakeRooms{})
 	const expect = "Host: x\r\nContent-Type: application/json\r\nExpect: 100-continue\r\nContent-Length: "
 	for _, c := range []struct{ name, head, body, want string }{

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -39,7 +40,7 @@ func TestHandlerSees(t *testing.T) {
 	}
 	if r.Method != "POST" || r.RequestURI != "/own/a%2Fb?q=1&q=2&&token=t" || r.URL.Path != "/own/a/b" || r.URL.EscapedPath() != "/own/a%2Fb" ||
 		r.PathValue("id") != "a/b" || r.Host != "x" || r.ContentLength != 2 || string(body) != "{}" || !strings.HasPrefix(r.RemoteAddr, "127.0.0.1:") ||
-		r.FormValue("token") != "t" || len(r.Form["q"]) != 2 || r.TLS != nil || !r.ProtoAtLeast(1, 1) {
+		r.FormValue("token") != "t" || len(r.Form["q"]) != 2 || (r.TLS == nil) != (axes.ConnectionOf(t) == axes.Plain) || !r.ProtoAtLeast(1, 1) {
 		t.Errorf("got %+v, body %q", r, body)
 	}
 	roundTrip(t, addr, get("/own/", ""))

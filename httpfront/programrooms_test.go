@@ -82,7 +82,7 @@ func TestEventStream(t *testing.T) {
 	} {
 		want = tc.ask
 		r := roundTrip(t, addr, get("/sse/x", "Last-Event-ID: 9-9\r\n"))
-		if r.status != 200 || string(r.body) != "data: Connected to SSE stream\n\n" || r.header.Get("Content-Type") != "text/event-stream" || !r.closed {
+		if r.status != 200 || string(r.body) != "data: Connected to SSE stream\n\n" || r.header.Get("Content-Type") != "text/event-stream" || r.kept {
 			t.Errorf("%s: %d %v %s", tc.name, r.status, r.header, r.body)
 			continue
 		}

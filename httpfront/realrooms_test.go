@@ -75,6 +75,7 @@ func streamsOf(t *testing.T, r reply) map[string]string {
 // TestRealRooms does what a user does, with real rooms: it gets a ticket, opens a stream, receives
 // a message, and lists the subscribers. At the end, another user closes the stream, or it expires.
 func TestRealRooms(t *testing.T) {
+	t.Parallel()
 	s := newSigner(t)
 	sys := openSystem(t)
 	_, addr := start(t, realRooms{sys}, s.guard, func(c *httpfront.Config) {

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -22,6 +23,7 @@ func answering(r actors.Reply) *fakeRooms {
 
 // TestReplyBytes checks the exact bytes of an answer.
 func TestReplyBytes(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS)
 	_, addr := start(t, answering(actors.Reply{Status: 203, Body: []byte("hello"), Duplicate: true, Header: http.Header{
 		"Content-Type": {"text/x"}, "X-B": {"1", "2"}, "Etag": {`"e"`}, "Set-Cookie": {"a=1; Path=/", "b=2"}, "Cache-Control": {"max-age=5"},
 	}}))

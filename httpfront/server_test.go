@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
@@ -54,7 +55,7 @@ func TestPanic(t *testing.T) {
 	rooms := &fakeRooms{publish: func(context.Context, actors.Publication) (actors.Receipt, error) { panic("boom") }}
 	_, addr := start(t, rooms, logTo(&log))
 	r := roundTrip(t, addr, post("/broadcast?room=a&token=s3cr3t", "", `{"a":"payl0ad"}`))
-	if r.status != 500 || r.code(t) != "internal" || !r.closed || r.header.Get("Access-Control-Allow-Origin") != "*" {
+	if r.status != 500 || r.code(t) != "internal" || r.kept || r.header.Get("Access-Control-Allow-Origin") != "*" {
 		t.Errorf("got %d %s %v, closed %v", r.status, r.body, r.header, r.closed)
 	}
 	got := log.String()
@@ -86,6 +87,8 @@ func TestQuiet(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain, axes.TLS) // it also counts a malformed request
+	t.Parallel()
 	reg := prometheus.NewRegistry()
 	rooms := &fakeRooms{publish: func(context.Context, actors.Publication) (actors.Receipt, error) {
 		return actors.Receipt{}, actors.ErrOverloaded
@@ -201,7 +204,9 @@ func TestShutdownGivesUp(t *testing.T) {
 	}
 }
 
+// TestTLS checks that Serve works with a listener of package tls.
 func TestTLS(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain)
 	rooms := &fakeRooms{}
 	srv, err := httpfront.New(httpfront.Default(), rooms)
 	if err != nil {

@@ -3,8 +3,6 @@ package httpfront_test
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"io"
 	"net"
@@ -12,10 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/actors"
-	"github.com/parlor-sse/parlor/cluster/certs"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
@@ -23,25 +20,6 @@ import (
 // HTTP/1.1 or HTTP/2.
 func startTLS(t *testing.T, tweak ...func(*httpfront.Config)) (url string, client func(http2 bool) *http.Client) {
 	t.Helper()
-	authority, err := certs.NewAuthority(time.Now(), time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	certPEM, keyPEM, err := authority.Issue("localhost", time.Now(), time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(certPEM, keyPEM)
-	if err != nil {
-		t.Fatal(err)
-	}
-	authorityPEM, _, err := authority.PEM()
-	if err != nil {
-		t.Fatal(err)
-	}
-	trusted := x509.NewCertPool()
-	trusted.AppendCertsFromPEM(authorityPEM)
-
 	cfg := httpfront.Default()
 	for _, f := range tweak {
 		f(&cfg)
@@ -55,7 +33,7 @@ func startTLS(t *testing.T, tweak ...func(*httpfront.Config)) (url string, clien
 		t.Fatal(err)
 	}
 	served := make(chan error, 1)
-	go func() { served <- srv.ServeTLS(ln, &tls.Config{Certificates: []tls.Certificate{pair}}) }()
+	go func() { served <- srv.ServeTLS(ln, axes.ServerTLS()) }()
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
@@ -67,11 +45,9 @@ func startTLS(t *testing.T, tweak ...func(*httpfront.Config)) (url string, clien
 		}
 	})
 	return "https://" + ln.Addr().String(), func(http2 bool) *http.Client {
-		protocols := new(http.Protocols)
-		protocols.SetHTTP1(!http2)
-		protocols.SetHTTP2(http2)
-		transport := &http.Transport{
-			TLSClientConfig: &tls.Config{RootCAs: trusted, ServerName: "localhost"}, Protocols: protocols,
+		transport := axes.TLS.Transport()
+		if http2 {
+			transport = axes.HTTP2.Transport()
 		}
 		t.Cleanup(transport.CloseIdleConnections)
 		return &http.Client{Transport: transport}

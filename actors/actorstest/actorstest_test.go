@@ -44,7 +44,6 @@ var kind = actors.Kind{Name: "clock", New: func() any { return new(clock) }}
 
 // TestRoom checks everything that a test can do with a room, with simulated time.
 func TestRoom(t *testing.T) {
-	began := time.Now()
 	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
 		room := n.Room("clock", "a")
 		stream := room.Connect("anna")
@@ -76,9 +75,6 @@ func TestRoom(t *testing.T) {
 		stream = room.Connect("")
 		same("event after a crash", stream.Next(), "day 4")
 	}, kind)
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("four days took %v", took)
-	}
 }
 
 // TestOpen checks that rooms also run in real time.

@@ -17,6 +17,7 @@ import (
 // TestList lists streams page by page. Most are in one room of the directory, and their paths are as long
 // as possible and have to be escaped, so that an answer of this room has only some of them.
 func TestList(t *testing.T) {
+	t.Parallel()
 	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
 		s := subscribing(t, n)
 		list := func(prefix string, limit int) (all []string) {

@@ -80,6 +80,7 @@ const octets = "application/octet-stream"
 // TestLongStream appends more than a room has in memory. Old data moves to other rooms, and readers
 // notice nothing of it. Forks outlive the stream, and at the end nothing is left of either.
 func TestLongStream(t *testing.T) {
+	t.Parallel()
 	n := open(t)
 	random := rand.NewChaCha8([32]byte{7})
 	n.want(http.StatusCreated, "PUT", "long", nil, "Content-Type", octets)

@@ -161,6 +161,7 @@ func TestInterruptedFork(t *testing.T) {
 // TestManyProducers uses a new producer for each append. The stream remembers only those of the last
 // days, and not more than it can.
 func TestManyProducers(t *testing.T) {
+	t.Parallel()
 	actorstest.Run(t, func(t *testing.T, an *actorstest.Node) {
 		n := node{an, t}
 		n.want(http.StatusCreated, "PUT", "a", nil, "Content-Type", octets)

@@ -253,6 +253,7 @@ func TestAddOwnWakeStream(t *testing.T) {
 // TestNoStreamIsMissed creates streams while subscriptions with a pattern are created. Each subscription
 // gets all streams, whichever came first, and what is appended from then on is pending in all of them.
 func TestNoStreamIsMissed(t *testing.T) {
+	t.Parallel()
 	s := subscribing(t, actorstest.Open(t, durable.Kind(), durable.Subscriptions()))
 	const streams, subscriptions = 120, 6
 	var work sync.WaitGroup
@@ -281,6 +282,7 @@ func TestNoStreamIsMissed(t *testing.T) {
 // TestMoreStreamsThanFit follows more streams than a subscription can remember at once. Those that do not fit
 // wait, and in the end a worker has got the data of all, twice.
 func TestMoreStreamsThanFit(t *testing.T) {
+	t.Parallel()
 	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
 		s := subscribing(t, n)
 		s.subscribe("s", `{"type":"pull-wake","pattern":"**","wake_stream":"wakes"}`)
@@ -392,6 +394,7 @@ func newHook(t *testing.T) *hook {
 // TestWebhookRetries checks that a webhook that fails gets the same wake again, and that a callback is
 // accepted from a worker whose answer was lost in a crash of the node.
 func TestWebhookRetries(t *testing.T) {
+	t.Parallel()
 	n := actorstest.Open(t, durable.Kind(), durable.Subscriptions())
 	s, h := subscribing(t, n), newHook(t)
 	s.subscribe("s", fmt.Sprintf(`{"type":"webhook","pattern":"*","webhook":{"url":%q},"lease_ttl_ms":60000}`, h.url))

@@ -1,4 +1,4 @@
-// Package fanout sends one log of rendered frames to many streams.
+// Package fanout is for Parlor's own use: it sends one log of rendered frames to many streams.
 //
 // A Log is an append-only sequence of frames. A stream is a file descriptor and a position in a
 // log. While a stream has got everything, it needs nothing else: no goroutine, no channel, no

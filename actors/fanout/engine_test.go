@@ -29,7 +29,7 @@ func both(t *testing.T, test func(t *testing.T, h *harness)) {
 		}
 		t.Run(name, func(t *testing.T) {
 			if !portable && runtime.GOOS != "linux" {
-				t.Skip("streams are detached on Linux only")
+				t.Skip("does not apply: streams are detached on Linux only")
 			}
 			cfg := DefaultConfig()
 			cfg.Portable, cfg.Shards = portable, 2
@@ -362,7 +362,7 @@ func TestEngineCloseEndsStreams(t *testing.T) {
 // has no more descriptors than before.
 func TestDescriptorsAreClosed(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("counts descriptors in /proc")
+		t.Skip("does not apply: the test counts descriptors in /proc")
 	}
 	both(t, func(t *testing.T, h *harness) {
 		before := descriptors(t)

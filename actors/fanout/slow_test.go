@@ -206,7 +206,7 @@ func (h *holder) StreamClosed(Reason) {
 // needs. The older stream must be closed, and must not continue after a gap.
 func TestJoinAfterOverrun(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("streams are detached on Linux only")
+		t.Skip("does not apply: streams are detached on Linux only")
 	}
 	cfg := DefaultConfig()
 	cfg.Shards = 1

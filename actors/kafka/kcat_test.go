@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -18,11 +17,11 @@ import (
 
 // TestKcat checks that another client, kcat, can read what a Producer has written.
 func TestKcat(t *testing.T) {
+	if testing.Short() {
+		t.Skip("left to make test-all: the test needs kcat")
+	}
 	kcat, err := exec.LookPath("kcat")
 	if err != nil {
-		if os.Getenv("PARLOR_TEST_KCAT") == "require" {
-			t.Fatal("kcat is required and not installed")
-		}
 		t.Skip("kcat is not installed; it is Debian's package kcat")
 	}
 	cfg := config(t, brokers(t, kfake.SeedTopics(1, "out")).ListenAddrs()...)

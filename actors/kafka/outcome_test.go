@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/parlor-sse/parlor/actors"
-	"github.com/parlor-sse/parlor/actors/kafka"
 	"github.com/parlor-sse/parlor/actors/kafka/kafkatest"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
@@ -20,6 +20,7 @@ import (
 // TestCrashBeforeCommit publishes records whose offsets are not committed. They are read again, and
 // must not be published twice.
 func TestCrashBeforeCommit(t *testing.T) {
+	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(3, "in"))
 	cfg := config(t, broker.ListenAddrs()...)
 	names := []string{"a", "b", "c", "d"}
@@ -70,6 +71,7 @@ func TestCrashBeforeCommit(t *testing.T) {
 // TestOutcomeUnknown lets publishing fail with each error after which another attempt may succeed,
 // before or after the room has accepted the message. Each record must be published once.
 func TestOutcomeUnknown(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, brokers(t, kfake.SeedTopics(2, "in")).ListenAddrs()...)
 	write(t, cfg, numbered("a", 1, 12)...)
 	system := rooms(t)
@@ -105,6 +107,7 @@ func TestOutcomeUnknown(t *testing.T) {
 // TestRefused checks that a record is skipped if the room refuses it, or if the code of the room
 // fails each time.
 func TestRefused(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, brokers(t, kfake.SeedTopics(1, "in")).ListenAddrs()...)
 	reg := prometheus.NewRegistry()
 	cfg.Registerer = reg
@@ -141,18 +144,19 @@ func TestCloseWhileUnavailable(t *testing.T) {
 	cfg := config(t, brokers(t, kfake.SeedTopics(1, "in")).ListenAddrs()...)
 	write(t, cfg, append(numbered("up", 1, 3), append(numbered("down", 1, 3), numbered("up", 4, 6)...)...)...)
 	system := rooms(t)
+	var cancelled atomic.Bool
 	c := consume(t, cfg, func(ctx context.Context, p actors.Publication) (actors.Receipt, error) {
 		if p.Room.Name == "down" {
 			<-ctx.Done()
+			cancelled.Store(errors.Is(ctx.Err(), context.Canceled))
 			return actors.Receipt{}, ctx.Err()
 		}
 		return system.Publish(ctx, p)
 	})
 	wantNumbered(t, system, 6, "up")
-	began := time.Now()
 	closed(t, c)
-	if took := time.Since(began); took > kafka.DefaultPublishTimeout {
-		t.Errorf("Close took %v", took)
+	if !cancelled.Load() {
+		t.Error("Close waited until the publish had timed out, want it to be cancelled")
 	}
 	again := consume(t, cfg, system.Publish)
 	defer closed(t, again)
@@ -176,6 +180,7 @@ func TestTopicRecreated(t *testing.T) {
 // TestFetchRefused checks that a Consumer asks again if the broker does not let it read, and that
 // it waits between the requests.
 func TestFetchRefused(t *testing.T) {
+	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(1, "in"))
 	allow, refused := kafkatest.RefuseFetches(broker)
 	cfg := config(t, broker.ListenAddrs()...)

@@ -15,6 +15,7 @@ import (
 // TestRebalance lets consumers join and leave a group while records arrive. The rooms answer
 // slowly, so that records are in progress all the time. Each record must be published once.
 func TestRebalance(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, brokers(t, kfake.SeedTopics(6, "in")).ListenAddrs()...)
 	system := rooms(t)
 	slow := func(ctx context.Context, p actors.Publication) (actors.Receipt, error) {
@@ -53,6 +54,7 @@ func TestRebalance(t *testing.T) {
 // TestConsumeAcrossRestart restarts the broker while records are published. Each record must be
 // published once.
 func TestConsumeAcrossRestart(t *testing.T) {
+	t.Parallel()
 	opts := []kfake.Opt{
 		kfake.NumBrokers(1), kfake.Ports(freePort(t)), kfake.DataDir(t.TempDir()), kfake.SyncWrites(), kfake.SeedTopics(2, "in"),
 	}

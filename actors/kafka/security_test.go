@@ -44,6 +44,7 @@ func secured(t *testing.T, mechanism string) kafka.Config {
 }
 
 func TestSecured(t *testing.T) {
+	t.Parallel()
 	for _, mechanism := range []string{kafka.MechanismPlain, kafka.MechanismScramSHA256, kafka.MechanismScramSHA512} {
 		t.Run(mechanism, func(t *testing.T) {
 			cfg := secured(t, mechanism)

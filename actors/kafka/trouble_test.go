@@ -28,6 +28,7 @@ func deliverWithRetries(t *testing.T, p *kafka.Producer, key persistence.RoomKey
 
 // TestTopicComesLater delivers to a topic that is created after a delivery has failed.
 func TestTopicComesLater(t *testing.T) {
+	t.Parallel()
 	cfg := config(t, brokers(t).ListenAddrs()...)
 	p := produce(t, cfg, func(c *kafka.ProducerConfig) { c.Delivery = 500 * time.Millisecond })
 	if err := deliver(t, p, room("a"), messages(1, 3)); err == nil {
@@ -102,6 +103,7 @@ func TestBusy(t *testing.T) {
 
 // TestLateAnswer checks a delivery whose request the broker carries out only after the timeout.
 func TestLateAnswer(t *testing.T) {
+	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(1, "out"))
 	cfg := config(t, broker.ListenAddrs()...)
 	p := produce(t, cfg, func(c *kafka.ProducerConfig) { c.Delivery = 300 * time.Millisecond })
@@ -152,7 +154,7 @@ func TestCloseWhileJoining(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("closed, and not in time: %v", err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Error("it waits for the broker, and not until its context ends")
 	}
 }
@@ -160,6 +162,7 @@ func TestCloseWhileJoining(t *testing.T) {
 // TestProducerRefused checks that messages are delivered as soon as the broker allows it, after it
 // has refused to give out a producer id.
 func TestProducerRefused(t *testing.T) {
+	t.Parallel()
 	broker := brokers(t, kfake.SeedTopics(1, "out"))
 	allow := kafkatest.RefuseProducers(broker)
 	cfg := config(t, broker.ListenAddrs()...)

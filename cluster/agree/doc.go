@@ -1,5 +1,5 @@
-// Package agree keeps one small document on which all nodes of a cluster agree: the rings in use,
-// their members, and which members have handed over their rooms.
+// Package agree is for Parlor's own use: it keeps one small document on which all nodes of a cluster
+// agree: the rings in use, their members, and which members have handed over their rooms.
 //
 // Plan computes the next document from the current one and from what the leader observes. Node
 // stores the document with Raft: each command replaces the whole document, if no other change came

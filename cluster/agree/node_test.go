@@ -96,7 +96,7 @@ func leader(t *testing.T, heartbeat time.Duration) *Node {
 		if leads {
 			return n
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 	}
 	t.Fatal("the only node does not lead")
 	return nil
@@ -119,7 +119,7 @@ func TestElect(t *testing.T) {
 		if !leads {
 			t.Error("the server does not lead")
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Error("no server leads")
 	}
 	for _, n := range nodes {
@@ -157,7 +157,7 @@ func TestCloseEndsAllRequests(t *testing.T) {
 				go func() { asking.Wait(); close(all) }()
 				select {
 				case <-all:
-				case <-time.After(30 * time.Second):
+				case <-time.After(wait.Timeout):
 					t.Fatal("somebody still waits for an answer")
 				}
 			}
@@ -168,6 +168,7 @@ func TestCloseEndsAllRequests(t *testing.T) {
 // TestRequestEndsWhenVoterIsRemoved removes the voter whose answer a verification needs. The leader
 // continues without it, and Raft never answers.
 func TestRequestEndsWhenVoterIsRemoved(t *testing.T) {
+	t.Parallel()
 	a := leader(t, defaultHeartbeat)
 	a.answerTimeout = time.Second
 	var gate sync.RWMutex
@@ -190,7 +191,7 @@ func TestRequestEndsWhenVoterIsRemoved(t *testing.T) {
 	select {
 	case err := <-closed:
 		t.Logf("verified, and closed: %v", err)
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Error("the leader still waits for an answer")
 	}
 	gate.Unlock()
@@ -200,6 +201,7 @@ func TestRequestEndsWhenVoterIsRemoved(t *testing.T) {
 // TestLeaderWithHangingDiskStepsDown lets a write of the leader hang. The other two must agree on
 // changes without it.
 func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
+	t.Parallel()
 	nodes := three(t)
 	leads := func(but *Node) (leader *Node) {
 		wait.Until(t, "a node leads", func() bool {
@@ -231,6 +233,7 @@ func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
 // TestVoteIsLostWhenMostHaveAgreed takes the vote from one of three servers while another one is
 // away. The remaining two can't agree on this alone.
 func TestVoteIsLostWhenMostHaveAgreed(t *testing.T) {
+	t.Parallel()
 	nodes := three(t)
 	var leader *Node
 	wait.Until(t, "a node leads", func() bool {

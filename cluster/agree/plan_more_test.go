@@ -183,6 +183,7 @@ func accountedFor(stand []int, replicas, trusted, silent int) bool {
 // some node must always have the rooms. When all nodes are back and have reported, there must be
 // one ring in which all of them are full members.
 func TestPlanConverges(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(500) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomChanges(t, rand.New(rand.NewPCG(seed, 1))) })
 	}

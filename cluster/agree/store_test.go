@@ -55,6 +55,7 @@ func (m model) delete(first, last uint64) {
 // TestStoreLikeModel makes the same random calls to the store and to a map. From time to time it
 // closes and opens the store.
 func TestStoreLikeModel(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s, m := newStore(t, dir), model{}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -140,6 +141,7 @@ func TestStoreKeepsValuesAndItsID(t *testing.T) {
 }
 
 func TestStoreIsOpenOnce(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	newStore(t, dir)
 	if _, err := openStore(dir, nil); err == nil || !strings.Contains(err.Error(), "another process") {
@@ -195,6 +197,7 @@ func FuzzEntry(f *testing.F) {
 // TestDamagedStoreSaysWhatToDo damages the file in many ways. Either the damage is found when the
 // store opens, with an error that says what to do, or it does no harm.
 func TestDamagedStoreSaysWhatToDo(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s, err := openStore(dir, func(error) {})
 	check(t, err)

@@ -1,4 +1,5 @@
-// Package certs contains the TLS certificates with which the nodes of a cluster identify themselves.
+// Package certs is for Parlor's own use: it contains the TLS certificates with which the nodes of a
+// cluster identify themselves.
 //
 // Each node has a key and a certificate. The certificate has exactly one DNS name, the name of the
 // node, and is signed by an authority that all nodes trust. All connections between nodes use

@@ -1,4 +1,5 @@
-// Package clustertest runs clusters of real nodes in one process, for tests.
+// Package clustertest is for Parlor's own use: it runs clusters of real nodes in one process, for
+// tests.
 package clustertest
 
 import (

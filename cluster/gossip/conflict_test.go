@@ -39,6 +39,7 @@ func (n *node) wantNoConflict() {
 }
 
 func TestLaterNodeWithSameNameStops(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	cfg := config("c", a.Address())
 	cfg.Meta.Started = 2
@@ -76,6 +77,7 @@ func TestLaterNodeWithSameNameStops(t *testing.T) {
 
 // TestRefusedNodeWithSameName finds the conflict in an exchange that the other node refuses.
 func TestRefusedNodeWithSameName(t *testing.T) {
+	t.Parallel()
 	foreign := func(cluster string) func(gossip.Peer) error {
 		return func(p gossip.Peer) error {
 			if p.Meta.Cluster != cluster {
@@ -104,6 +106,7 @@ func TestRefusedNodeWithSameName(t *testing.T) {
 
 // TestSameNameAcrossPartition connects two halves of a cluster, each with a node of the same name.
 func TestSameNameAcrossPartition(t *testing.T) {
+	t.Parallel()
 	a := open(t, config("a"))
 	first := open(t, config("x", a.Address()))
 	a.sees("a", "x")

@@ -68,6 +68,7 @@ func (w *wire) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (
 }
 
 func TestASplitHeals(t *testing.T) {
+	t.Parallel()
 	var net network
 	a, b, c := trio(t, net.join)
 	since, _ := a.peer("c")
@@ -94,6 +95,7 @@ func TestASplitHeals(t *testing.T) {
 }
 
 func TestASuspectRefutes(t *testing.T) {
+	t.Parallel()
 	var net network
 	a, b, c := trio(t, func(cfg *gossip.Config) {
 		net.join(cfg)
@@ -116,6 +118,7 @@ func TestASuspectRefutes(t *testing.T) {
 // TestWithoutUDP checks that a node that is reachable only over TCP is not dead, but that there is
 // a warning.
 func TestWithoutUDP(t *testing.T) {
+	t.Parallel()
 	var net network
 	a, b, c := trio(t, net.join)
 	net.block(func(from, to string, packet bool) bool { return packet && from == c.Address() })

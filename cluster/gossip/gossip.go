@@ -1,5 +1,5 @@
-// Package gossip finds out which nodes are alive. It uses memberlist: each node probes the others,
-// learns of new nodes, and sends a few hundred bytes about itself.
+// Package gossip is for Parlor's own use: it finds out which nodes are alive. It uses memberlist: each
+// node probes the others, learns of new nodes, and sends a few hundred bytes about itself.
 //
 // The result is not exact. Two nodes may disagree for a while about who is alive, and a node that was
 // paused may be reported as dead and return. After a network partition the nodes find each other

@@ -11,6 +11,7 @@ import (
 )
 
 func TestThreeMeetAndOneLeaves(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	p, _ := a.peer("c")
 	if p.Address() != c.Address() || p.Since.IsZero() || !p.Meta.Roles.Has(gossip.RoleRoom) {
@@ -39,6 +40,7 @@ func TestThreeMeetAndOneLeaves(t *testing.T) {
 }
 
 func TestAKilledNodeIsNoticedAndComesBack(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	address := c.Address()
 	c.Close()
@@ -64,6 +66,7 @@ func TestAKilledNodeIsNoticedAndComesBack(t *testing.T) {
 // TestARestartBeforeAnybodyNoticed checks that the others recognize a new process by its Started,
 // even if they have not noticed the end of the old one.
 func TestARestartBeforeAnybodyNoticed(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, func(cfg *gossip.Config) { cfg.SuspicionMult = 10 })
 	before, _ := a.peer("c")
 	address := c.Address()
@@ -83,6 +86,7 @@ func TestARestartBeforeAnybodyNoticed(t *testing.T) {
 
 // TestARestartAfterALeave checks that a node that has left can return.
 func TestARestartAfterALeave(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	address := c.Address()
 	if err := c.Leave(wait.Timeout); err != nil {
@@ -114,6 +118,7 @@ func TestLeaveAlone(t *testing.T) {
 }
 
 func TestAddressesMayBeNames(t *testing.T) {
+	t.Parallel()
 	cfg := config("a")
 	cfg.Bind, cfg.Advertise = "localhost:0", "localhost:0"
 	a := open(t, cfg)
@@ -129,6 +134,7 @@ func TestAddressesMayBeNames(t *testing.T) {
 
 // TestASeedIsFoundAgain restarts a seed, which then knows no other node and has no seeds itself.
 func TestASeedIsFoundAgain(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	address := a.Address()
 	a.Close()
@@ -143,6 +149,7 @@ func TestASeedIsFoundAgain(t *testing.T) {
 // TestAnAddressChanges restarts a node at another address, after the others have noticed its end,
 // and before that. In the second case the node waits until they have.
 func TestAnAddressChanges(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	c.Close()
 	cfg := config("c", a.Address())
@@ -159,6 +166,7 @@ func TestAnAddressChanges(t *testing.T) {
 }
 
 func TestMetadataSpreads(t *testing.T) {
+	t.Parallel()
 	a, b, c := trio(t, nil)
 	first, _ := a.peer("c")
 	m := first.Meta
@@ -182,6 +190,7 @@ func TestMetadataSpreads(t *testing.T) {
 }
 
 func TestChangedReportsEveryChange(t *testing.T) {
+	t.Parallel()
 	a := open(t, config("a"))
 	for len(a.Changed()) > 0 {
 		<-a.Changed()

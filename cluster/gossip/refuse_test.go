@@ -15,6 +15,7 @@ import (
 
 // TestForeignNodesAreRefused checks that both sides count each refusal, but log it only once.
 func TestForeignNodesAreRefused(t *testing.T) {
+	t.Parallel()
 	one, two := gossip.NewKey(), gossip.NewKey()
 	key := func(k []byte) func(*gossip.Config) {
 		return func(cfg *gossip.Config) { cfg.Keys = [][]byte{k} }
@@ -65,6 +66,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 }
 
 func TestAdmitKeepsOut(t *testing.T) {
+	t.Parallel()
 	cluster := func(name, id string, join ...string) gossip.Config {
 		cfg := config(name, join...)
 		cfg.Meta.Cluster = id
@@ -111,6 +113,7 @@ func (rawDelegate) LocalState(bool) []byte          { return nil }
 func (rawDelegate) MergeRemoteState([]byte, bool)   {}
 
 func TestMalformedPeers(t *testing.T) {
+	t.Parallel()
 	good := gossip.AppendMeta(nil, gossip.Meta{Started: 1})
 	tests := []struct {
 		name, node string
@@ -141,6 +144,7 @@ func TestMalformedPeers(t *testing.T) {
 }
 
 func TestNoiseIsSurvived(t *testing.T) {
+	t.Parallel()
 	a := open(t, config("a"))
 	conn, err := net.Dial("udp", a.Address())
 	if err != nil {
@@ -169,6 +173,7 @@ func TestNoiseIsSurvived(t *testing.T) {
 }
 
 func TestStreamsAreBounded(t *testing.T) {
+	t.Parallel()
 	a := open(t, config("a"))
 	var held []net.Conn
 	hangUp := func() {
@@ -180,7 +185,7 @@ func TestStreamsAreBounded(t *testing.T) {
 	for range gossip.MaxStreams + 20 {
 		c, err := net.Dial("tcp", a.Address())
 		if err != nil {
-			t.Skipf("cannot open %d connections: %v", gossip.MaxStreams, err)
+			t.Fatalf("cannot open %d connections: %v", gossip.MaxStreams, err)
 		}
 		held = append(held, c)
 	}

@@ -12,6 +12,7 @@ import (
 
 // TestKeysRotate checks that all nodes can reach each other at each step of a rotation.
 func TestKeysRotate(t *testing.T) {
+	t.Parallel()
 	before, after := gossip.NewKey(), gossip.NewKey()
 	a, b, c := trio(t, func(cfg *gossip.Config) { cfg.Keys = [][]byte{before} })
 	all := []*node{a, b, c}
@@ -54,6 +55,7 @@ func TestKeysRotate(t *testing.T) {
 }
 
 func TestSetKeysTakesAFileAsItChanges(t *testing.T) {
+	t.Parallel()
 	one, two := gossip.NewKey(), gossip.NewKey()
 	keyed := func(cfg *gossip.Config) { cfg.Keys = [][]byte{one} }
 	a, b, c := trio(t, keyed)
@@ -70,6 +72,7 @@ func TestSetKeysTakesAFileAsItChanges(t *testing.T) {
 }
 
 func TestInvalidKeys(t *testing.T) {
+	t.Parallel()
 	one, two := gossip.NewKey(), gossip.NewKey()
 	cfg := config("a")
 	cfg.Keys = [][]byte{one}
@@ -93,6 +96,7 @@ func TestInvalidKeys(t *testing.T) {
 // TestKeysChangeUnderTraffic is for the race detector. It changes and removes keys in random order
 // while memberlist decrypts packets.
 func TestKeysChangeUnderTraffic(t *testing.T) {
+	t.Parallel()
 	keys := [][]byte{gossip.NewKey(), gossip.NewKey(), gossip.NewKey(), gossip.NewKey()}
 	a, b, c := trio(t, func(cfg *gossip.Config) { cfg.Keys = keys })
 	var group sync.WaitGroup

@@ -1,4 +1,5 @@
-// Package rawtcp makes short reads and writes of TCP connections cheaper on Linux.
+// Package rawtcp is for Parlor's own use: it makes short reads and writes of TCP connections cheaper
+// on Linux.
 //
 // Package net tells the Go scheduler about each system call, because a call may block. This wakes
 // the scheduler's monitor thread, which may then pass the waiting goroutines to another thread. A

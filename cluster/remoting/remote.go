@@ -1,4 +1,4 @@
-// Package remoting connects the nodes of a cluster with streams.
+// Package remoting is for Parlor's own use: it connects the nodes of a cluster with streams.
 //
 // A stream sends messages between two nodes, in both directions and in order. Each stream belongs to
 // a Service, so that snapshots do not delay urgent messages. It has its own TCP connection, with

@@ -37,6 +37,7 @@ func TestMessagesGoBothWaysInOrder(t *testing.T) {
 }
 
 func TestLargeMessages(t *testing.T) {
+	t.Parallel()
 	pairs(t, func(t *testing.T, a, b *node) {
 		large := bytes.Repeat([]byte("0123456789abcdef"), 100<<20/16) // more than may wait for a node
 		if !a.remote.To("b", "inbox").Pass(remoting.Message{Payload: large}) {
@@ -98,6 +99,7 @@ func TestQueuesAreBounded(t *testing.T) {
 
 // TestNodeThatIsNotThere sends to an address without a listener.
 func TestNodeThatIsNotThere(t *testing.T) {
+	t.Parallel()
 	d := newDirectory()
 	a, b := d.open(t, "a", d.settings()), d.open(t, "b", d.settings())
 	address := b.remote.Address()

@@ -1,5 +1,5 @@
-// Package secretfile reads files with secrets such as keys. It refuses files that other users can
-// access, and content that is probably not a secret.
+// Package secretfile is for Parlor's own use: it reads files with secrets such as keys. It refuses
+// files that other users can access, and content that is probably not a secret.
 package secretfile
 
 import (

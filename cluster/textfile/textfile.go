@@ -1,5 +1,5 @@
-// Package textfile reads text files in UTF-8, with or without a byte order mark, and in UTF-16 with
-// one, which PowerShell and Notepad write.
+// Package textfile is for Parlor's own use: it reads text files in UTF-8, with or without a byte order
+// mark, and in UTF-16 with one, which PowerShell and Notepad write.
 package textfile
 
 import (

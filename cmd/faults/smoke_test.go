@@ -17,24 +17,19 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestSmoke checks the command with short runs of real nodes.
+// TestSmoke checks the command with short runs of one real node. Clusters are for make faults.
 func TestSmoke(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes twenty seconds")
+		t.Skip("left to make test-all: the test runs the fault runner")
 	}
 	binary := proctest.Build(t, "github.com/parlor-sse/parlor/cmd/parlor")
 	t.Run("promises kept", func(t *testing.T) { testKept(t, binary) })
 	t.Run("loss found", func(t *testing.T) { testLoss(t, binary) })
-	for name, args := range map[string][]string{
-		"killed with a short history and a long one": {"-faults", "kill-owner", "-seed", "8", "-runs", "2"},
-		"a cluster": {"-faults", "kill-all,zombie", "-nodes", "3", "-duration", "3s"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if code := smoke(t, binary, t.TempDir(), args...); code != 0 {
-				t.Errorf("exit code %d, want 0", code)
-			}
-		})
-	}
+	t.Run("killed with a short history and a long one", func(t *testing.T) {
+		if code := smoke(t, binary, t.TempDir(), "-faults", "kill-owner", "-seed", "8", "-runs", "2"); code != 0 {
+			t.Errorf("exit code %d, want 0", code)
+		}
+	})
 }
 
 // smoke runs the command and returns its exit code.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 )
 
 // reading reports the first Read.
@@ -41,7 +43,7 @@ func TestInterruptEndsWaitForInput(t *testing.T) {
 				if said := stderr.String(); got != 1 || !strings.Contains(said, "standard input: interrupted") {
 					t.Errorf("exit code %d, and %q", got, said)
 				}
-			case <-time.After(10 * time.Second):
+			case <-time.After(wait.Timeout):
 				t.Error("it still waits")
 			}
 		})

@@ -220,7 +220,7 @@ func TestRunBesideAnother(t *testing.T) {
 func TestLocalhostIsBothLoopbacks(t *testing.T) {
 	probe, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
-		t.Skip("this machine has no ::1")
+		t.Skip("does not apply: this machine has no ::1")
 	}
 	_ = probe.Close()
 	r := start(t, Program{}, "--listen", "localhost:0")

@@ -33,7 +33,7 @@ func buildNodePrograms(t *testing.T) *nodePrograms {
 			t.Fatal(err)
 		}
 	}
-	p.npm = p.command("sh", "-c", "npm ci --no-audit --no-fund && npm run build")
+	p.npm = p.command("sh", "-c", "npm ci --prefer-offline --no-audit --no-fund && npm run build")
 	p.npm.Stdout, p.npm.Stderr = &p.output, &p.output
 	if err := p.npm.Start(); err != nil {
 		t.Fatal(err)

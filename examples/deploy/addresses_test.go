@@ -73,6 +73,6 @@ func ownAddress(t *testing.T) netip.Addr {
 			return ip
 		}
 	}
-	t.Skip("this machine has only loopback addresses, whose streams have no limit")
+	t.Skip("does not apply: this machine has only loopback addresses, whose streams have no limit")
 	return netip.Addr{}
 }

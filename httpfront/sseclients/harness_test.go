@@ -219,7 +219,7 @@ func (f *front) broadcast(n int, data any) {
 func detachedOnly(t testing.TB) {
 	t.Helper()
 	if runtime.GOOS != "linux" || strings.HasSuffix(t.Name(), "portable") {
-		t.Skip("streams are detached on Linux only")
+		t.Skip("does not apply: the test is about streams that are detached, as on Linux")
 	}
 }
 
@@ -227,7 +227,7 @@ func descriptors(t testing.TB) int {
 	t.Helper()
 	entries, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
-		t.Skip("counts descriptors in /proc")
+		t.Skip("does not apply: the test counts descriptors in /proc")
 	}
 	return len(entries)
 }

@@ -1,4 +1,4 @@
-// Package backup reads and writes backups of a store.
+// Package backup is for Parlor's own use: it reads and writes backups of a store.
 //
 // A backup is a tar archive, so that tar can list and unpack it:
 //

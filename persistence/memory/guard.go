@@ -1,4 +1,5 @@
-// Package memory keeps a node from taking more work than fits into its memory.
+// Package memory is for Parlor's own use: it keeps a node from taking more work than fits into its
+// memory.
 //
 // Each queue and each room has a bound, but their number depends on the clients. So a Guard looks at
 // the sum: what is still in use after a garbage collection. Work that begins between two collections

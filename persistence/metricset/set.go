@@ -1,5 +1,5 @@
-// Package metricset creates the Prometheus metrics of one subsystem, and registers and unregisters
-// them together.
+// Package metricset is for Parlor's own use: it creates the Prometheus metrics of one subsystem, and
+// registers and unregisters them together.
 package metricset
 
 import (

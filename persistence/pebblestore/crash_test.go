@@ -174,6 +174,7 @@ func checkAfterCut(t *testing.T, d *disk, before persistence.Life, check func(*p
 // TestCrashWhileCommitting checks that all messages that were acknowledged before a power cut are
 // still there.
 func TestCrashWhileCommitting(t *testing.T) {
+	t.Parallel()
 	crashWhileWriting(t, testWrite, func(t *testing.T, s *pebblestore.Store, i int, acked, submitted uint64) {
 		st := checkRoom(t, s, i)
 		if st.Damaged || st.Last.Seq < acked || st.Last.Seq > submitted {

@@ -291,6 +291,7 @@ func TestFirstLogIsMarked(t *testing.T) {
 // TestFlippedBits flips one bit in each file, after a crash and after a clean close. Lost messages
 // must be detected, and the store must return nothing wrong.
 func TestFlippedBits(t *testing.T) {
+	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			testDamage(t, clean, func(t *testing.T, fs vfs.FS, name string, rng *rand.Rand) string {
@@ -306,6 +307,7 @@ func TestFlippedBits(t *testing.T) {
 
 // TestCutFiles cuts off the end of each file, after a crash and after a clean close.
 func TestCutFiles(t *testing.T) {
+	t.Parallel()
 	for _, clean := range []bool{false, true} {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			testDamage(t, clean, func(t *testing.T, fs vfs.FS, name string, rng *rand.Rand) string {

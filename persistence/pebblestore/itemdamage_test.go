@@ -34,6 +34,7 @@ func storeAs(from, to []byte) func(*pebble.DB) error {
 // TestDamagedItems damages the stored values of a room that has some messages and the items 0 to 6.
 // Load must return the messages, but none of the items, and report the damage.
 func TestDamagedItems(t *testing.T) {
+	t.Parallel()
 	good := persistence.AppendItem(nil, storedKey(1, 3), damageItem(1, 3).Value)
 	for name, test := range map[string]struct {
 		change func(*pebble.DB) error

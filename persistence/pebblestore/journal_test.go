@@ -44,6 +44,7 @@ func journaled(t *testing.T) (*disk, *pebblestore.Store) {
 // TestJournalAgreesWithMemoryStore commits the same random writes to both stores. Most of them fit the
 // journal, and the others have to replace what the journal has. The power is cut now and then.
 func TestJournalAgreesWithMemoryStore(t *testing.T) {
+	t.Parallel()
 	const rooms = 6
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

@@ -312,7 +312,7 @@ func TestCopyBeginsNewLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(marker), "made ") {
-		t.Skip("this file system does not keep when a file was made")
+		t.Skip("does not apply: this file system does not keep when a file was made")
 	}
 	if err := os.CopyFS(backup, os.DirFS(dir)); err != nil {
 		t.Fatal(err)

@@ -71,6 +71,7 @@ func (d *disk) crash(t testing.TB) {
 }
 
 func TestStoreInMemory(t *testing.T) {
+	t.Parallel()
 	for _, unsynced := range []int{0, 50, 100} {
 		t.Run(fmt.Sprintf("unsynced=%d", unsynced), func(t *testing.T) {
 			persistencetest.Run(t, func(t *testing.T) persistencetest.Subject {
@@ -86,6 +87,7 @@ func TestStoreInMemory(t *testing.T) {
 }
 
 func TestStoreOnDisk(t *testing.T) {
+	t.Parallel()
 	for _, sync := range []bool{true, false} {
 		t.Run(fmt.Sprintf("sync=%v", sync), func(t *testing.T) {
 			persistencetest.Run(t, func(t *testing.T) persistencetest.Subject {

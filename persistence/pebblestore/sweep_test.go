@@ -100,6 +100,7 @@ func countKeys(t *testing.T, d *disk) (n int) {
 // TestCopyOverDamage replaces rooms with snapshots after tables were damaged. Data that can't be
 // read must not prevent this, and must not appear in the new state.
 func TestCopyOverDamage(t *testing.T) {
+	t.Parallel()
 	d := newDisk(100, 1)
 	fillForDamage(t, d, true)
 	rng := rand.New(rand.NewPCG(6, 6))

@@ -26,6 +26,7 @@ const oldRooms = 2500
 // turns. All data must be there. After that, the store must have the present format, so that older
 // programs refuse it.
 func TestReadsOlderFormats(t *testing.T) {
+	t.Parallel()
 	for _, format := range []int{1, 2} {
 		t.Run(strconv.Itoa(format), func(t *testing.T) {
 			life := persistence.Life{Epoch: 5, Past: []uint64{2, 3}}
@@ -66,6 +67,7 @@ func TestReadsOlderFormats(t *testing.T) {
 // TestUpgradeSurvivesPowerCuts cuts the power before each write to the log during an upgrade.
 // Afterwards, the store must either have the old format, and be upgraded again, or be complete.
 func TestUpgradeSurvivesPowerCuts(t *testing.T) {
+	t.Parallel()
 	before := oldStore(t, 2, persistence.Life{Epoch: 5})
 	for n := 0; ; n++ {
 		d := &disk{fs: before.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: before.rng}), rng: before.rng}

@@ -77,10 +77,10 @@ func Run(t *testing.T, newSubject func(t *testing.T) Subject) {
 		t.Run(test.name, func(t *testing.T) {
 			s := newSubject(t)
 			if test.persistent && !s.Persistent {
-				t.Skip("the store is not persistent")
+				t.Skip("does not apply: the store is not persistent")
 			}
 			if test.crash && s.Crash == nil {
-				t.Skip("the store need not survive a crash")
+				t.Skip("does not apply: the store need not survive a crash")
 			}
 			test.run(t, s)
 		})

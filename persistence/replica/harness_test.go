@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replica"
 	"github.com/parlor-sse/parlor/persistence/replication"
@@ -182,7 +183,7 @@ func (o *owner) next() any {
 	select {
 	case e := <-o.events:
 		return e
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Timeout):
 		o.t.Fatal("the owner got no event")
 		return nil
 	}

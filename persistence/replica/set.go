@@ -1,5 +1,6 @@
-// Package replica runs the replicas of a node. Each replica has a replication.Core, which makes all
-// decisions. This package gives the cores a disk, a clock and a network:
+// Package replica is for Parlor's own use: it runs the replicas of a node. Each replica has a
+// replication.Core, which makes all decisions. This package gives the cores a disk, a clock and a
+// network:
 //
 //   - A core is read from disk when a message for its room arrives, or when code at this node wants
 //     to own the room. It is removed from memory when it has had nothing to do for a while.

@@ -1,5 +1,5 @@
-// Package replication keeps the replicas of a room in agreement: it decides which node may write to
-// the room, and when a write is committed.
+// Package replication is for Parlor's own use: it keeps the replicas of a room in agreement: it
+// decides which node may write to the room, and when a write is committed.
 //
 // It is a consensus protocol like Paxos and Raft. Each room has its own instance. The ring says
 // which nodes hold a room, and which of them should own it. The ring is the list of the cluster's

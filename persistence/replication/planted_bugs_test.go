@@ -141,6 +141,10 @@ var plantedBugs = []plantedBug{{
 // TestSimulatorFindsPlantedBugs checks that TestSimulator fails on a core with any one of the bugs.
 // If the simulator missed these bugs, it would miss other mistakes, too.
 func TestSimulatorFindsPlantedBugs(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("left to make test-all: the test compiles this package again")
+	}
 	binary := buildWithBugs(t, plantedBugs)
 	failure := regexp.MustCompile(`seed \d+: .*`)
 	for _, b := range plantedBugs {

@@ -122,6 +122,7 @@ func (w *world) run() {
 // PARLOR_SEED runs only the schedule with this seed, and prints everything that happens in it. With
 // PARLOR_CHECKS=outcome the test checks only the outcome: what clients and disks show.
 func TestSimulator(t *testing.T) {
+	t.Parallel()
 	outcomeOnly := os.Getenv("PARLOR_CHECKS") == "outcome"
 	if s := os.Getenv("PARLOR_SEED"); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
@@ -131,7 +132,10 @@ func TestSimulator(t *testing.T) {
 		show(t, simulate(seed, sound, outcomeOnly, true), true)
 		return
 	}
-	seeds, first := uint64(plainSeeds), failedOnce(t)
+	seeds, first := uint64(10_000), failedOnce(t)
+	if testing.Short() {
+		seeds = 1000
+	}
 	if s := os.Getenv("PARLOR_SEEDS"); s != "" {
 		n, err := strconv.ParseUint(s, 10, 64)
 		if err != nil {

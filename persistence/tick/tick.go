@@ -1,5 +1,5 @@
-// Package tick lets all periodic work of a process happen at the same moments. Waking an idle process
-// costs far more than most of this work.
+// Package tick is for Parlor's own use: it lets all periodic work of a process happen at the same
+// moments. Waking an idle process costs far more than most of this work.
 package tick
 
 import "time"

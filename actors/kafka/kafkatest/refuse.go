@@ -1,4 +1,5 @@
-// Package kafkatest makes the brokers of package kfake refuse requests, for tests.
+// Package kafkatest is for Parlor's own use: it makes the brokers of package kfake refuse requests,
+// for tests.
 package kafkatest
 
 import (

@@ -1,4 +1,4 @@
-// Package leaks finds goroutines that a package's tests have left behind.
+// Package leaks is for Parlor's own use: it finds goroutines that a package's tests have left behind.
 package leaks
 
 import (

@@ -1,4 +1,4 @@
-// Package ports finds free ports on loopback for the nodes of tests.
+// Package ports is for Parlor's own use: it finds free ports on loopback for the nodes of tests.
 package ports
 
 import (

@@ -1,5 +1,6 @@
-// Package wait waits for conditions that no event reports. The tests of all packages use it, and so
-// do the tools that start nodes. A wait that fails names its step and says what was missing.
+// Package wait is for Parlor's own use: it waits for conditions that no event reports. The tests of
+// all packages use it, and so do the tools that start nodes. A wait that fails names its step and says
+// what was missing.
 package wait
 
 import (

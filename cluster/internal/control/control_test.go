@@ -135,9 +135,11 @@ func TestHeldConnectionBreaksWithTheProcess(t *testing.T) {
 func TestHoldEndsWithItsContext(t *testing.T) {
 	a, b := open(t, "a", nil), open(t, "b", nil)
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- a.Hold(ctx, "b", b.Addr().String(), cancel) }()
-	<-done
+	defer cancel()
+	// Hold calls cancel when the connection is held.
+	if err := a.Hold(ctx, "b", b.Addr().String(), cancel); ctx.Err() == nil || !errors.Is(err, net.ErrClosed) {
+		t.Errorf("got %v, and the context has %v; want the connection to be held and then closed", err, ctx.Err())
+	}
 }
 
 func TestUntrustedNodes(t *testing.T) {

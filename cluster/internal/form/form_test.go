@@ -276,6 +276,7 @@ func TestRecordBelongsToOneNode(t *testing.T) {
 // or answers. Any two proposals with three of five nodes have a common member, so there must never
 // be two clusters.
 func TestNeverTwoClusters(t *testing.T) {
+	t.Parallel()
 	const seeds = 150
 	formed := 0
 	for seed := range uint64(seeds) {

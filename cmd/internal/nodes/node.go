@@ -24,6 +24,8 @@ type Node struct {
 	Cluster string   // address for other nodes; empty for a single node
 	Data    string   // directory
 	Log     string   // file for the output of the process; if empty, Process keeps the output
+	// Certificate and Key are the files for HTTPS. They are empty for plain HTTP.
+	Certificate, Key string
 	// Wrap returns the command line that runs args in another place, such as a network namespace.
 	// It may be nil.
 	Wrap func(args []string) []string
@@ -41,6 +43,9 @@ func (n *Node) Command() []string {
 	}
 	if n.Cluster != "" {
 		args = append(args, "--cluster", n.Cluster)
+	}
+	if n.Certificate != "" {
+		args = append(args, "--tls-cert", n.Certificate, "--tls-key", n.Key)
 	}
 	if n.Wrap != nil {
 		return n.Wrap(args)

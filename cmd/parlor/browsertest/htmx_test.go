@@ -20,7 +20,7 @@ func TestHTMX(t *testing.T) {
 		t.Fatal(err)
 	}
 	npm, packages := proctest.LookPath(t, "npm", "npm"), t.TempDir()
-	install := exec.Command(npm, "install", "--no-audit", "--no-fund", "--prefix", packages)
+	install := exec.Command(npm, "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix", packages)
 	for _, m := range regexp.MustCompile(`https://unpkg\.com/([^/]+)/`).FindAllSubmatch(page, -1) {
 		install.Args = append(install.Args, string(m[1]))
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -31,7 +32,14 @@ func suite(t *testing.T, n *nodetest.Node, flags ...string) *exec.Cmd {
 	vitest := proctest.Command(t, filepath.Join(scripts(), "node_modules", ".bin", "vitest"), flags...)
 	vitest.Dir = scripts()
 	vitest.Env = append(vitest.Env, "SERVER_URL="+n.URL(""), "NO_COLOR=1")
+	vitest.Env = append(vitest.Env, clientEnv(t, n)...)
 	return vitest
+}
+
+// clientEnv returns the variables with which programs in JavaScript and Go trust the certificate of a
+// node, and with which the scripts use the test's kind of connection.
+func clientEnv(t *testing.T, n *nodetest.Node) []string {
+	return []string{"NODE_EXTRA_CA_CERTS=" + n.Certificate, "SSL_CERT_FILE=" + n.Certificate, "TEST_CONNECTION=" + string(axes.ConnectionOf(t))}
 }
 
 // installScripts installs what the scripts import. It skips the test if npm is missing or can't do
@@ -48,7 +56,7 @@ func installScripts(t *testing.T) {
 func scripts() string { return filepath.Join(shared, "scripts") }
 
 var install = sync.OnceValue(func() error {
-	if out, err := exec.Command("npm", "install", "--no-audit", "--no-fund", "--prefix", scripts()).CombinedOutput(); err != nil {
+	if out, err := exec.Command("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix", scripts()).CombinedOutput(); err != nil {
 		return fmt.Errorf("npm can't install the protocol's packages: %w: %.300s", err, out)
 	}
 	return nil

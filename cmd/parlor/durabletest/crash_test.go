@@ -12,20 +12,22 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// TestStreamsOutliveCrashes kills each of three nodes three times, while producers append to streams
+// TestStreamsOutliveCrashes kills the nodes in turn, nine times, while producers append to streams
 // and readers follow them. During each outage one stream of the node is closed, and the node is only
 // started again after that. In the end each stream has every message once, at every node and for
 // every reader.
 func TestStreamsOutliveCrashes(t *testing.T) {
-	c := nodetest.StartCluster(t, parlor, 3, "serve")
+	t.Parallel()
+	c := nodetest.StartCluster(t, parlor, axes.Nodes(t), "serve")
 	all := c.Nodes
 	group, ctx := errgroup.WithContext(t.Context())
 	var streams []*stream
-	for i := range 3 * len(all) {
+	for i := range 9 {
 		s := &stream{path: ownedBy(c, i%len(all), fmt.Sprintf("crash-%d", i)), finish: make(chan struct{}), closed: make(chan struct{})}
 		if err := newClient(all...).create(ctx, s.path); err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -17,13 +18,13 @@ import (
 const kills = 10
 
 // TestOwnersAreKilled runs the conformance suite and the protocol's own clients against one node of a
-// cluster, while the two others, which own most of the streams, are killed one after the other.
+// cluster, while the others, which own most of the streams, are killed one after the other.
 // Requests wait for the new owner. Tests of the suite that give up earlier than that may try again.
 func TestOwnersAreKilled(t *testing.T) {
 	t.Parallel()
 	installScripts(t)
 	goClient := buildGoClient(t)
-	all := nodetest.StartCluster(t, parlor, 3, "serve")
+	all := nodetest.StartCluster(t, parlor, axes.Nodes(t), "serve")
 	front := all.Nodes[0]
 	clients := []*protocolClient{
 		startClient(t, front, ownedBy(all, 1, "typescript"), "node", filepath.Join(scripts(), "client.mjs")),
@@ -31,7 +32,7 @@ func TestOwnersAreKilled(t *testing.T) {
 	}
 	conformance := proctest.Start(t, suite(t, front, "--retry=3", "--reporter=verbose"))
 	for i := range kills {
-		victim := all.Nodes[1+i%2]
+		victim := all.Nodes[1+i%(len(all.Nodes)-1)]
 		victim.Kill()
 		victim.Run()
 		all.WaitStable()
@@ -68,6 +69,7 @@ type protocolClient struct {
 func startClient(t *testing.T, n *nodetest.Node, path, program string, args ...string) *protocolClient {
 	t.Helper()
 	cmd := proctest.Command(t, program, append(args, n.URL("/v1/stream/"+path))...)
+	cmd.Env = append(cmd.Env, clientEnv(t, n)...)
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 // TestTooLargeAppend sends appends that are refused before they have arrived. A client that sends its
 // whole request before it reads must get the answer too.
 func TestTooLargeAppend(t *testing.T) {
+	t.Parallel()
 	n := nodetest.Start(t, parlor, "serve")
 	if a, err := n.CreateDurable(wait.Context(t), "large", "application/octet-stream"); err != nil || a.Status != http.StatusCreated {
 		t.Fatalf("create: %v %v, want 201", a, err)

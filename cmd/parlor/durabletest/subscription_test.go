@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -32,7 +33,8 @@ type wake struct {
 // the nodes owns the subscription, and one the stream. The workers can still report, and the next
 // append wakes them again.
 func TestSubscriptionsOutliveCrashes(t *testing.T) {
-	cluster := nodetest.StartCluster(t, parlor, 3, "serve")
+	t.Parallel()
+	cluster := nodetest.StartCluster(t, parlor, axes.Nodes(t), "serve")
 	c, ctx := newClient(cluster.Nodes...), t.Context()
 	wakes := make(chan wake, 100)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

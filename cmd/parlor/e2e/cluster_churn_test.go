@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -21,7 +22,7 @@ const churnRounds = 8
 // stay away longer.
 func TestClusterChurn(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, axes.Nodes(t))
 	var readers []*follower
 	for _, n := range c.Nodes {
 		readers = append(readers, follow(c, n, "", "a"), follow(c, n, "", "a", "b"))
@@ -67,7 +68,7 @@ func TestClusterChurn(t *testing.T) {
 // has died. Each message must keep its id.
 func TestClusterRetries(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, axes.Nodes(t))
 	first := make(map[string]nodetest.Receipt)
 	post := func(n *nodetest.Node, key string) (r nodetest.Receipt) {
 		t.Helper()

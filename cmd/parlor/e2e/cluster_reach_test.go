@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -16,7 +17,7 @@ import (
 // the same at all nodes.
 func TestClusterResumeElsewhere(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, axes.Nodes(t))
 	for _, home := range c.Nodes {
 		room := c.RoomOf(home)
 		sent := c.Nodes[0].PublishNumbers(room, 1, 20)
@@ -69,7 +70,7 @@ func tailEverywhere(c *nodetest.Cluster) {
 // one client reach it at any node. When a node dies, its streams must no longer be counted.
 func TestClusterSubscribers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3)
+	c := startCluster(t, axes.Nodes(t))
 	owner := c.Owner("room", "a")
 	front := c.Others(owner)[0]
 	streams := make(map[*nodetest.Node][]*nodetest.Stream)

@@ -3,12 +3,13 @@ package e2e_test
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
+	"github.com/parlor-sse/parlor/cmd/internal/release"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -18,37 +19,19 @@ import (
 // the client has to ask another node. Streams must continue at other nodes without a loss.
 func TestClusterRollingRestart(t *testing.T) {
 	t.Parallel()
-	restartEach(t, binary)
+	restartEach(newCluster(t, axes.Nodes(t)), binary)
 }
 
 // TestClusterUpgrade does the same with nodes of the previous release, which are replaced by this
 // version one after the other. Until the last one is replaced, both versions must work together.
 func TestClusterUpgrade(t *testing.T) {
 	t.Parallel()
-	restartEach(t, previousRelease(t))
-}
-
-// previousRelease builds parlor from the commit in .ci/previous-release.
-func previousRelease(t *testing.T) string {
-	t.Helper()
-	name, err := os.ReadFile("../../../.ci/previous-release")
-	if err != nil {
-		t.Fatal(err)
-	}
-	commit, source := strings.TrimSpace(string(name)), t.TempDir()
-	if exec.Command("git", "cat-file", "-e", commit).Run() != nil {
-		t.Skipf("this clone lacks the commit of the previous release, %s", commit)
-	}
-	unpack := exec.Command("sh", "-c", `git -C ../../.. archive "$0" | tar -x -C "$1"`, commit, source)
-	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v\n%s", commit, err, out)
-	}
-	return proctest.Build(t, filepath.Join(source, "cmd/parlor"))
+	restartEach(newCluster(t, axes.Nodes(t)), proctest.Build(t, filepath.Join(release.Previous(t), "cmd/parlor")))
 }
 
 // restartEach starts nodes with one program, and restarts each of them with the program under test.
-func restartEach(t *testing.T, first string) {
-	c := newCluster(t, 3)
+func restartEach(c *nodetest.Cluster, first string) {
+	t := c.T
 	for _, n := range c.Nodes {
 		n.Program = first
 	}

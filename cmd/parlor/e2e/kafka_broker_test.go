@@ -3,7 +3,6 @@ package e2e_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -180,9 +179,6 @@ func kcat(t *testing.T, input string, args ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("kcat")
 	if err != nil {
-		if os.Getenv("PARLOR_TEST_KCAT") == "require" {
-			t.Fatal("kcat is required and not installed")
-		}
 		t.Skip("kcat is not installed; it is Debian's package kcat")
 	}
 	cmd := proctest.Command(t, path, args...)

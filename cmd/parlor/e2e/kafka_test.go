@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -17,7 +18,7 @@ import (
 func TestKafkaOutage(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "out")
-	c := startCluster(t, 3, b.flags("--history", "10")...)
+	c := startCluster(t, axes.Nodes(t), b.flags("--history", "10")...)
 	rooms := []string{"a", "b", "c"}
 	var loads []*load
 	for _, room := range rooms {
@@ -129,7 +130,7 @@ func TestKafkaStatus(t *testing.T) {
 func TestKafkaConsume(t *testing.T) {
 	t.Parallel()
 	b := startBroker(t, "in", "out")
-	c := startCluster(t, 3, b.flags("--kafka-consume", "in")...)
+	c := startCluster(t, axes.Nodes(t), b.flags("--kafka-consume", "in")...)
 	rooms := []string{"a", "b", "c", "d", "e", "f"}
 	const each = 150
 	write := func(from, to int) {

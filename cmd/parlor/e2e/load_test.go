@@ -10,7 +10,7 @@ import (
 // TestBenchCluster checks that parlor bench starts a cluster and publishes to it.
 func TestBenchCluster(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("parlor bench needs Linux")
+		t.Skip("does not apply: parlor bench needs Linux")
 	}
 	t.Parallel()
 	p := parlor(t, "bench", "--scenarios", "cluster", "--duration", "500ms", "--warmup", "200ms")
@@ -27,7 +27,7 @@ func TestBenchCluster(t *testing.T) {
 // and once with a node that is too small.
 func TestLoad(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("parlor bench needs Linux")
+		t.Skip("does not apply: parlor bench needs Linux")
 	}
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -27,7 +27,10 @@ func TestManual(t *testing.T) {
 		"httpfront/README.md": runClient,
 	}
 	root := os.DirFS("../../..")
-	err := fs.WalkDir(root, ".", func(page string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(root, ".", func(page string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == "node_modules" {
+			return fs.SkipDir
+		}
 		if err != nil || filepath.Ext(page) != ".md" {
 			return err
 		}

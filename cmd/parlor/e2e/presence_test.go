@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -116,7 +117,7 @@ func disconnect(s *nodetest.Node, room, client string) int {
 func TestPresence(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3)
+	c := is.startCluster(axes.Nodes(t))
 	for _, owner := range c.Nodes[1:] {
 		watchRoom(is, c, c.RoomOf(owner))
 	}

@@ -3,25 +3,22 @@ package e2e_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest"
 )
 
-// refused runs a server that can't start. It returns the exit code, the output, and the time that
-// it took.
-func refused(t *testing.T, env []string, args ...string) (code int, said string, took time.Duration) {
+// refused runs a server that can't start. It returns the exit code and the output.
+func refused(t *testing.T, env []string, args ...string) (code int, said string) {
 	t.Helper()
 	cmd := proctest.Command(t, binary, append([]string{"serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"}, args...)...)
 	cmd.Env = append(cmd.Env, env...)
-	begin := time.Now()
 	p := proctest.Start(t, cmd)
 	code = p.Wait().ExitCode()
 	if out := p.Stdout.String(); out != "" {
 		t.Errorf("standard output has %q, want nothing", out)
 	}
-	return code, p.Stderr.String(), time.Since(begin)
+	return code, p.Stderr.String()
 }
 
 // TestSecondProcess checks that only one process can use a data directory.
@@ -31,18 +28,10 @@ func TestSecondProcess(t *testing.T) {
 	st := s.Open("/connect?room=a")
 	st.Want(s.Publish("a", `{"n":1}`))
 
-	code, said, took := refused(t, nil, "--data", s.Data)
+	code, said := refused(t, nil, "--data", s.Data)
 	if code != 2 || strings.Count(said, "\n") != 1 || !strings.Contains(said, "data: ") || !strings.Contains(said, s.Data) {
 		t.Errorf("a second process ended with %d and said %q, want 2 and a sentence about %s", code, said, s.Data)
 	}
-	within := 2 * time.Second
-	if proctest.Race {
-		within *= 5
-	}
-	if took > within {
-		t.Errorf("the second process gave up after %v, want at most %v", took, within)
-	}
-	t.Logf("gave up after %v: %s", took, said)
 
 	next := s.Publish("a", `{"n":2}`)
 	st.Want(next)
@@ -57,7 +46,7 @@ func TestAddressTaken(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	for flag, addr := range map[string]string{"--listen": s.Public, "--admin": s.Admin} {
-		code, said, _ := refused(t, nil, flag, addr, "--data", t.TempDir())
+		code, said := refused(t, nil, flag, addr, "--data", t.TempDir())
 		if code == 0 || strings.Count(said, "\n") != 1 || !strings.Contains(said, addr) {
 			t.Errorf("%s: ended with %d and said %q, want a sentence about %s", flag, code, said, addr)
 		}

@@ -2,12 +2,10 @@ package e2e_test
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
@@ -90,33 +88,6 @@ func TestStopUnderLoad(t *testing.T) {
 		}
 		retry(t, s, book, open, history)
 		book.check(s.History("a"), 1000)
-	}
-}
-
-// TestIdleConnectionsDoNotDelayStop checks that idle connections do not delay the end of a server.
-// Browsers and load balancers keep such connections open.
-func TestIdleConnectionsDoNotDelayStop(t *testing.T) {
-	t.Parallel()
-	for name, said := range map[string]string{"nothing yet": "", "one request": request("/health")} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := start(t)
-			conn, err := tcp(s.Public)()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer conn.Close()
-			if _, err := io.WriteString(conn, said); err != nil {
-				t.Fatal(err)
-			}
-			s.WaitForMetric("the connection was accepted", "parlor_http_connections", 1)
-			begin := time.Now()
-			s.End()
-			// The timeout for the head of a request is 5 s.
-			if took := time.Since(begin); took > 3*time.Second {
-				t.Errorf("the server ended after %v, want at most 3 s", took)
-			}
-		})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -34,7 +35,7 @@ func wantUsedUp(s *nodetest.Node, ticket string) {
 func TestTickets(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3)
+	c := is.startCluster(axes.Nodes(t))
 	ann := is.grant(rights{"subscribe": []string{"a"}}, claims{"sub": "ann"})
 	for i := range 6 { // different nodes store the tickets
 		at, next, last := c.Nodes[i%3], c.Nodes[(i+1)%3], c.Nodes[(i+2)%3]
@@ -69,7 +70,7 @@ func TestTickets(t *testing.T) {
 func TestTicketsOutliveTheirNode(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3)
+	c := is.startCluster(axes.Nodes(t))
 	ann := is.grant(rights{"subscribe": []string{"a"}}, claims{"sub": "ann"})
 	gone, left := c.Nodes[0], c.Nodes[1:]
 	var used, fresh []string

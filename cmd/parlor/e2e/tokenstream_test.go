@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/sse"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -20,7 +21,7 @@ const short = 15 * time.Second
 func TestTokenStream(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3)
+	c := is.startCluster(axes.Nodes(t))
 	owner := c.Nodes[0]
 	room := c.RoomOf(owner)
 	front := c.Nodes[1]

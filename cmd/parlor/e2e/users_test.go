@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
@@ -46,7 +47,7 @@ func skipTo(st *nodetest.Stream, r nodetest.Receipt) {
 func TestOneStreamPerUser(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3, "--one-stream-per-user")
+	c := is.startCluster(axes.Nodes(t), "--one-stream-per-user")
 	room := c.RoomOf(c.Nodes[1])
 	path := "/connect?replay=0&room=" + room
 	var users []string // different nodes store their newest streams
@@ -96,7 +97,7 @@ func TestOneStreamPerUser(t *testing.T) {
 func TestUserConnectsConcurrently(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3, "--one-stream-per-user")
+	c := is.startCluster(axes.Nodes(t), "--one-stream-per-user")
 	for i := range 6 {
 		user := fmt.Sprint("user", i) // also the name of the room
 		path, token := "/connect?room="+user, is.of(user)
@@ -136,7 +137,7 @@ func firstMessage(n *nodetest.Node, target, header string) string {
 func TestPublishToUser(t *testing.T) {
 	t.Parallel()
 	is := newIssuer(t)
-	c := is.startCluster(3)
+	c := is.startCluster(axes.Nodes(t))
 	for _, owner := range c.Nodes {
 		room := c.RoomOf(owner)
 		path := "/connect?replay=0&room=" + room

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
@@ -151,7 +152,7 @@ func TestWebhook(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t)
 	e.start()
-	c := startCluster(t, 3, e.flags()...)
+	c := startCluster(t, axes.Nodes(t), e.flags()...)
 	for range 2 {
 		var streams []*nodetest.Stream
 		for range 2 {
@@ -174,7 +175,7 @@ func TestWebhook(t *testing.T) {
 func TestWebhookOutage(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t)
-	c := startCluster(t, 3, e.flags("--webhook-joins")...)
+	c := startCluster(t, axes.Nodes(t), e.flags("--webhook-joins")...)
 	room := c.RoomOf(c.Nodes[1])
 	first, second := c.Nodes[0].Open("/connect?room="+room), c.Nodes[2].Open("/connect?room="+room)
 	waitForBacklog(c.Nodes[1], "hooks", 3)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/cmd/internal/nodes"
@@ -21,6 +22,8 @@ type Node struct {
 	*proctest.Process // the current or last one; nil before the first start
 	T                 *testing.T
 	TLS               *tls.Config // set by UseTLS
+
+	connection axes.Connection // how clients reach the node, unless UseTLS was called
 
 	serving atomic.Bool
 	outages atomic.Int64
@@ -36,11 +39,18 @@ func Start(t *testing.T, program string, flags ...string) *Node {
 	return n
 }
 
-// New returns a single node that does not run yet.
+// New returns a single node that does not run yet. It uses the kind of connection that package axes
+// names for the test.
 func New(t *testing.T, program string, flags ...string) *Node {
 	t.Helper()
 	n := At(t, "n1", ports.Local(ports.Take(t)))
 	n.Program, n.Flags, n.Data = program, slices.Clone(flags), t.TempDir()
+	if n.connection = axes.ConnectionOf(t); n.connection != axes.Plain {
+		n.Certificate, n.Key = axes.CertificateFiles(t)
+		n.Client.URL = "https://" + n.Public
+		transport, kind := n.HTTP.Transport.(*http.Transport), n.connection.Transport()
+		transport.TLSClientConfig, transport.Protocols = kind.TLSClientConfig, kind.Protocols
+	}
 	return n
 }
 
@@ -63,7 +73,7 @@ func (n *Node) UseTLS(config *tls.Config) {
 // WithToken returns a Node for requests to n with another token, which may be empty. It can't be
 // started or killed.
 func (n *Node) WithToken(token string) *Node {
-	other := &Node{T: n.T, TLS: n.TLS}
+	other := &Node{T: n.T, TLS: n.TLS, connection: n.connection}
 	other.Name, other.Public, other.Client = n.Name, n.Public, n.Client
 	other.Token = token
 	return other

@@ -126,7 +126,8 @@ func (n *Node) WaitForStreams(room string, want int) {
 // AdminPage returns a page of the address for operators.
 func (n *Node) AdminPage(path string) string {
 	n.T.Helper()
-	admin := nodes.Client{URL: "http://" + n.Admin, HTTP: n.HTTP}
+	admin := nodes.Client{URL: "http://" + n.Admin, HTTP: &http.Client{Timeout: wait.Timeout}}
+	defer admin.HTTP.CloseIdleConnections()
 	a, err := admin.Ask(context.Background(), http.MethodGet, path, "", "")
 	if err != nil || a.Status != http.StatusOK {
 		n.T.Fatalf("GET %s at the admin address of %s: got %v, %v, want 200", path, n.Name, a, err)

@@ -85,16 +85,19 @@ func (n *Node) open(d net.Dialer, path string, headers []string) (*Stream, error
 	return s, err
 }
 
-// Dial opens a connection to the node, with TLS if the node uses it.
+// Dial opens a connection to the node, on which the test reads and writes the text of HTTP/1.1.
 func (n *Node) Dial() (net.Conn, error) { return n.dial(net.Dialer{}) }
 
 func (n *Node) dial(d net.Dialer) (net.Conn, error) {
 	d.Timeout = wait.Timeout
 	conn, err := d.Dial("tcp", n.Public)
-	if err == nil && n.TLS != nil {
-		conn = tls.Client(conn, n.TLS)
+	switch {
+	case err != nil:
+		return nil, err
+	case n.TLS != nil:
+		return tls.Client(conn, n.TLS), nil
 	}
-	return conn, err
+	return n.connection.Client(conn), nil
 }
 
 // teeConn is a connection that copies everything that is read from it.

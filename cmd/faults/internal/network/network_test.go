@@ -73,6 +73,9 @@ func TestNamespaces(t *testing.T) {
 		testLinks(t)
 		return
 	}
+	if testing.Short() {
+		t.Skip("left to make test-all: the test needs ip and iptables")
+	}
 	if err := network.Available(); err != nil {
 		t.Skip(err)
 	}

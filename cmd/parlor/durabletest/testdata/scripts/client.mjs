@@ -1,4 +1,5 @@
 // Uses the protocol's TypeScript client, and does the same as .ci/goclient.
+import "./connection.mjs"
 import { setTimeout } from "node:timers/promises"
 import { DurableStream, IdempotentProducer, stream } from "@durable-streams/client"
 
