@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +17,21 @@ import (
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
 	"github.com/parlor-sse/parlor/httpfront"
 )
+
+// TestShutdownAtOnce shuts servers down while they begin to serve. Each of them must end.
+func TestShutdownAtOnce(t *testing.T) {
+	axes.EachConnection(t, func(t *testing.T) {
+		for i := range 40 {
+			t.Run(itoa(i), func(t *testing.T) {
+				t.Parallel()
+				start(t, &fakeRooms{})
+				for range i % 4 {
+					runtime.Gosched()
+				}
+			})
+		}
+	})
+}
 
 // TestIdleConnectionsDoNotDelayShutdown checks that a server ends although clients keep connections
 // open, as browsers and load balancers do. No timeout would close these connections for an hour.

@@ -32,6 +32,8 @@ func (s *Server) ServeTLS(ln net.Listener, config *tls.Config) error {
 	if !s.register(l, front.http2) {
 		return ln.Close()
 	}
+	// Shutdown misses the queue if fasthttp has not begun to serve it yet.
+	defer context.AfterFunc(s.rooms.ctx, func() { _ = front.http1.Close() })()
 	http2 := newConnQueue(ln.Addr())
 	var servers sync.WaitGroup
 	var serveErr error
