@@ -62,14 +62,13 @@ test-all: ## run all tests; says which are skipped, and why
 # Along the axes, a test is repeated only where that can show something new. ANY_SIZE has the tests that
 # ask package axes for the size of their cluster.
 WITH_KILLS := OwnersAreKilled|OutliveCrashes
-ANY_SIZE    = ^($(shell awk '/^func / { name = $$2; sub(/\(.*/, "", name) } \
-                name ~ /^Test/ && /(axes\.|any)Nodes\(t\)/ { print name }' \
-                actors/*_test.go cmd/parlor/e2e/*_test.go cmd/parlor/durabletest/*_test.go | sort -u | paste -sd'|'))$$
+ANY_SIZE   := $$(awk -F'[ (]' '/^func / { name = $$2 } name ~ /^Test/ && /(axes\.|any)Nodes/ { print "^" name "$$" }' \
+                actors/*_test.go cmd/parlor/e2e/*_test.go cmd/parlor/durabletest/*_test.go | paste -sd'|' -)
 
 test-axes: ## run the HTTP tests over TLS and HTTP/2, and the cluster tests with more nodes than replicas
 	TEST_CONNECTION=tls $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
 	TEST_CONNECTION=http2 $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
-	TEST_NODES=5 $(RUNTESTS) -run '$(ANY_SIZE)' ./actors ./cmd/parlor/e2e ./cmd/parlor/durabletest
+	TEST_NODES=5 $(RUNTESTS) -run "$(ANY_SIZE)" ./actors ./cmd/parlor/e2e ./cmd/parlor/durabletest
 
 race: ## run make test with the race detector
 	@$(MAKE) --no-print-directory test TESTFLAGS="-race $(TESTFLAGS)"
