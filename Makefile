@@ -44,12 +44,13 @@ PROFILE := cmd/parlor/release.pgo
 dist: ## build a release into ./dist: archives and Debian packages; PLATFORMS=linux/amd64 for fewer
 	@.ci/dist $(PLATFORMS)
 
-# Most tests wait more than they compute, so more of them run at once than there are cores. Results
-# are never taken from Go's cache, which does not know the programs that tests build. With STRICT=1, a
-# test fails if it is skipped because something is not installed.
+# Most tests wait more than they compute, so more of them run at once than there are cores; too many
+# would starve the gossip of their clusters. Results are never taken from Go's cache, which does not know
+# the programs that tests build. With STRICT=1, a test fails if it is skipped because something is not installed.
 TESTTIMEOUT ?= 30m
+AT_ONCE     ?= $(if $(filter -race,$(TESTFLAGS)),-p 2 -parallel 3,-p 3 -parallel 4)
 RUNTESTS     = $(GO) run ./cmd/internal/runtests $(if $(STRICT),-strict) -known .ci/known-failures -- \
-               -count=1 -vet=off -timeout $(TESTTIMEOUT) -p 4 -parallel 6 $(TESTFLAGS)
+               -count=1 -vet=off -timeout $(TESTTIMEOUT) $(AT_ONCE) $(TESTFLAGS)
 ONLY_IN_ALL := /examples/|/browsertest$$|/durabletest$$|/release$$
 
 test: ## run the tests that need only Go, in less than three minutes; PKGS=./actors for fewer
@@ -68,7 +69,7 @@ ANY_SIZE   := $$(awk -F'[ (]' '/^func / { name = $$2 } name ~ /^Test/ && /(axes\
 test-axes: ## run the HTTP tests over TLS and HTTP/2, and the cluster tests with more nodes than replicas
 	TEST_CONNECTION=tls $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
 	TEST_CONNECTION=http2 $(RUNTESTS) -skip '$(WITH_KILLS)' ./httpfront ./cmd/parlor/durabletest
-	TEST_NODES=5 $(RUNTESTS) -run "$(ANY_SIZE)" ./actors ./cmd/parlor/e2e ./cmd/parlor/durabletest
+	TEST_NODES=5 $(RUNTESTS) -p 2 -parallel 2 -run "$(ANY_SIZE)" ./actors ./cmd/parlor/e2e ./cmd/parlor/durabletest
 
 race: ## run make test with the race detector
 	@$(MAKE) --no-print-directory test TESTFLAGS="-race $(TESTFLAGS)"

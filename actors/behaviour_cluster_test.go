@@ -140,7 +140,7 @@ func TestFindAtAnyNode(t *testing.T) {
 // are repeated with the same key, through random nodes. Each must be counted once, and always get
 // the same answer.
 func TestIncrementsSurviveTheirOwners(t *testing.T) {
-	t.Parallel()
+	// It runs alone, because its load would starve the clusters of other tests in this process.
 	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	room := f.roomOf("n2")
 	fronts := []*testNode{f.nodes["n1"], f.nodes["n3"]}
@@ -241,7 +241,7 @@ func TestReadsSeeWhatWasAnswered(t *testing.T) {
 // TestLargeRoomMoves stores ten megabytes in a room and kills its owner. Another node must have all
 // of them.
 func TestLargeRoomMoves(t *testing.T) {
-	t.Parallel()
+	// It runs alone, because its load would starve the clusters of other tests in this process.
 	var s script
 	f := newKindCluster(t, kind(&s), anyNodes(t)...)
 	room := f.roomOf("n2")

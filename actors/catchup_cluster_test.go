@@ -15,7 +15,7 @@ import (
 // TestRestartedNodeCopiesWhatChanged kills a node, whose disk then lacks its last writes, and kills
 // it again while it catches up. It must copy each room that has changed, and no other room.
 func TestRestartedNodeCopiesWhatChanged(t *testing.T) {
-	t.Parallel()
+	// It runs alone, because its load would starve the clusters of other tests in this process.
 	const rooms = 200
 	f := newKindCluster(t, kind(counter{}), "n1", "n2", "n3")
 	change := func(from, to int) {

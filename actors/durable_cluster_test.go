@@ -16,7 +16,7 @@ import (
 // TestLongStreamOutlivesItsNodes appends to a durable stream that consists of many small parts, and
 // reads it from all offsets, while each node in turn is killed and replaced by an empty one.
 func TestLongStreamOutlivesItsNodes(t *testing.T) {
-	t.Parallel()
+	// It runs alone, because its load would starve the clusters of other tests in this process.
 	names := []string{"n1", "n2", "n3"}
 	f := newClusterOf(t, func(c *actors.Config) { c.Kinds = []actors.Kind{durable.Limits{PartBytes: 4 << 10}.Kind()} }, names...)
 	s := &longStream{f: f, random: rand.New(rand.NewPCG(3, 4)), offsets: map[string]int{durable.Start: 0}}

@@ -17,7 +17,7 @@ import (
 // TestMemoryIsBounded publishes to more rooms than fit into memory. Rooms must leave memory in
 // time, and no message may be lost.
 func TestMemoryIsBounded(t *testing.T) {
-	t.Parallel()
+	// It runs alone, because its load would starve the clusters of other tests in this process.
 	const (
 		bound    = 2 << 20
 		rooms    = 60

@@ -70,7 +70,7 @@ func tailEverywhere(c *nodetest.Cluster) {
 // one client reach it at any node. When a node dies, its streams must no longer be counted.
 func TestClusterSubscribers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, axes.Nodes(t))
+	c := startCluster(t, 3)
 	owner := c.Owner("room", "a")
 	front := c.Others(owner)[0]
 	streams := make(map[*nodetest.Node][]*nodetest.Stream)
