@@ -36,7 +36,7 @@ func BuildIn(dir, program string) (string, error) {
 	path := filepath.Join(dir, filepath.Base(source))
 	programs := os.Getenv("TEST_PROGRAMS")
 	if programs == "" {
-		return path, build(source, path)
+		return path, build(program, path)
 	}
 	shared := filepath.Join(programs, fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, source, Race))))
 	lock, err := os.Create(shared + ".lock")
@@ -48,7 +48,7 @@ func BuildIn(dir, program string) (string, error) {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
 	if _, err := os.Stat(shared); err != nil {
-		if err := build(source, shared); err != nil {
+		if err := build(program, shared); err != nil {
 			return "", err
 		}
 	}
@@ -67,11 +67,15 @@ func folderOf(program string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-func build(source, executable string) error {
-	cmd := exec.Command("go", append([]string{"build", "-o", executable}, BuildFlags()...)...)
-	cmd.Dir = source // the folder may be in another module
+func build(program, executable string) error {
+	args := append([]string{"build", "-o", executable}, BuildFlags()...)
+	cmd := exec.Command("go", append(args, program)...)
+	if filepath.IsAbs(program) { // the folder may be in another module
+		cmd = exec.Command("go", append(args, ".")...)
+		cmd.Dir = program
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", source, err, out)
+		return fmt.Errorf("build %s: %w\n%s", program, err, out)
 	}
 	return nil
 }

@@ -126,8 +126,8 @@ func (n *Node) WaitForStreams(room string, want int) {
 // AdminPage returns a page of the address for operators.
 func (n *Node) AdminPage(path string) string {
 	n.T.Helper()
-	admin := nodes.Client{URL: "http://" + n.Admin, HTTP: &http.Client{Timeout: wait.Timeout}}
-	defer admin.HTTP.CloseIdleConnections()
+	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Timeout} // n.HTTP may speak only HTTP/2
+	admin := nodes.Client{URL: "http://" + n.Admin, HTTP: plain}
 	a, err := admin.Ask(context.Background(), http.MethodGet, path, "", "")
 	if err != nil || a.Status != http.StatusOK {
 		n.T.Fatalf("GET %s at the admin address of %s: got %v, %v, want 200", path, n.Name, a, err)
