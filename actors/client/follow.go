@@ -293,8 +293,8 @@ func (f *follower) event(e sse.Event) {
 	f.yield(m, nil)
 }
 
-// isNotice reports whether an event is about the stream itself. The other events of the server are
-// about the room, and programs always get them.
+// isNotice reports whether programs get an event only if they ask for notices. That holds for the
+// events of the server, except for three that programs always get.
 func isNotice(event string) bool {
 	return sse.Reserved(event) && event != "presence" && event != "erased" && event != "refused"
 }

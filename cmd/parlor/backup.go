@@ -39,7 +39,7 @@ func runBackup(ctx context.Context, args []string, p process) error {
 	fs := cli.NewFlagSet("parlor backup", "[FLAGS] DIR|FILE|-", backupAbout)
 	fs.Examples = backupExamples
 	admin := fs.String("admin", defaultAdmin, "`URLS`: admin address of the server, or those of several nodes with commas between them")
-	tokenFile := fs.String("token-file", "", "`FILE`: file with a token that may subscribe and publish to * of the kind *, if the server needs tokens (default: "+
+	tokenFile := fs.String("token-file", "", "`FILE`: file with a token that may subscribe and publish to all rooms of all kinds, if the server needs tokens (default: "+
 		serve.TokenVariable+" if that is set, else none)")
 	data := fs.String("data", "", "`DIR`: copy this data directory of a stopped server, instead of asking a running one (default: none)")
 	rest, err := fs.Parse(args, 1, 1, p.stdout)

@@ -241,7 +241,7 @@ func (t *Turn) CloseStreams(to hub.Target) error {
 
 // newEvent checks an event, and converts its data to JSON of at most limit bytes.
 func newEvent(to hub.Target, name string, data any, limit int) (event, error) {
-	// Clients can't send these two events, but the room's code can: both speak for that code.
+	// Clients can't send these two events. The room's code can, because they report its own decisions.
 	ofCode := name == EventErased || name == hub.EventRefused
 	if name != "" && (!sse.ValidName(name) || sse.Reserved(name) && !ofCode) {
 		return event{}, ErrBadEvent
