@@ -29,6 +29,10 @@ type Membership interface {
 	Members() []cluster.MemberStatus
 }
 
+// Upgraded reports whether all nodes run this release or a later one, so that its new formats may be
+// stored and sent. It is always true for a node without a cluster. It never blocks.
+func (s *System) Upgraded() bool { return s.place.Current().Upgraded() }
+
 // Members describes the newest ring and all nodes.
 func (s *System) Members() RingInfo {
 	v := s.place.Current()

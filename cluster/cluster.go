@@ -154,7 +154,9 @@ func (c *Cluster) open() (err error) {
 func (c *Cluster) makeJobs() {
 	self, crashes, rules := c.cfg.Node, newCrashes(), agree.DefaultRules()
 	rules.DeadAfter, rules.GoneAfter = c.cfg.DeadAfter, c.cfg.GoneAfter
-	c.joiner = joiner{cfg: &c.cfg, log: c.log, metrics: c.metrics, record: c.record, node: c.node, net: &c.net, fail: c.fail}
+	c.joiner = joiner{
+		cfg: &c.cfg, log: c.log, metrics: c.metrics, record: c.record, node: c.node, published: c.published, net: &c.net, fail: c.fail,
+	}
 	c.contact = leaderContact{
 		self: self, log: c.log, node: c.node, net: &c.net, tracker: c.tracker, published: c.published, confirmed: make(chan struct{}),
 	}

@@ -23,14 +23,15 @@ const (
 // joiner brings this node into a cluster, and decides which other nodes may join it. It implements
 // form.Network, and does not change after Open.
 type joiner struct {
-	cfg     *Config
-	log     *slog.Logger
-	metrics *metrics
-	record  *form.Record
-	node    *agree.Node
-	gossip  *gossip.Gossip
-	net     *network
-	fail    func(error) // stops the node
+	cfg       *Config
+	log       *slog.Logger
+	metrics   *metrics
+	record    *form.Record
+	node      *agree.Node
+	published *published
+	gossip    *gossip.Gossip
+	net       *network
+	fail      func(error) // stops the node
 }
 
 // form joins or forms a cluster, and then calls joined.
@@ -141,19 +142,21 @@ type identity struct {
 	Cluster     string `json:"cluster,omitempty"`
 	Replicas    int    `json:"replicas"`
 	History     int    `json:"history"`
+	Format      int    `json:"format,omitempty"` // the newest one that the node understands
+	Needs       int    `json:"needs,omitempty"`  // the format of its cluster
 }
 
 func (j *joiner) identity() identity {
 	return identity{
 		Node: j.cfg.Node, Incarnation: j.cfg.Incarnation, Cluster: j.record.Cluster(),
-		Replicas: j.cfg.Replicas, History: j.cfg.History,
+		Replicas: j.cfg.Replicas, History: j.cfg.History, Format: agree.Format, Needs: j.published.document().Format,
 	}
 }
 
 func identityOf(p gossip.Peer) identity {
 	return identity{
 		Node: p.Name, Incarnation: p.Meta.Started, Cluster: p.Meta.Cluster,
-		Replicas: int(p.Meta.Replicas), History: int(p.Meta.History),
+		Replicas: int(p.Meta.Replicas), History: int(p.Meta.History), Format: int(p.Meta.Format),
 	}
 }
 
@@ -183,6 +186,12 @@ func findConflict(caller, other identity) *conflict {
 		q.code = "cluster"
 		q.sentence = fmt.Sprintf("node %q belongs to cluster %s, and %q to cluster %s: start %q with an empty data directory, or without %q in --join",
 			caller.Node, caller.Cluster, other.Node, other.Cluster, caller.Node, other.Node)
+	case caller.Format < other.Needs || other.Format < caller.Needs:
+		q.code, q.newcomer = "release", caller.Node
+		if other.Format < caller.Needs {
+			q.newcomer = other.Node
+		}
+		q.sentence = fmt.Sprintf("node %q runs an earlier release of Parlor than its cluster, whose data it can't read: start it with the release of the other nodes", q.newcomer)
 	case caller.Replicas != other.Replicas:
 		q.code = "replicas"
 		q.sentence = fmt.Sprintf("node %q is set to %d replicas, and %q to %d: all nodes need the same",

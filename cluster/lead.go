@@ -190,7 +190,8 @@ var changes = map[agree.Reason]string{
 	agree.ReasonReturn:    "nodes that were stopping are back",
 	agree.ReasonLost:      "nodes have been away for so long that their disks count as lost",
 	agree.ReasonFound:     "nodes whose disks counted as lost are back",
-	agree.ReasonMoved:     "nodes have new addresses",
+	agree.ReasonMoved:     "nodes have new addresses or run another release",
+	agree.ReasonUpgraded:  "all nodes run this release, so its new features are on, and earlier releases are refused",
 }
 
 func (l *leader) observe(t *term, doc agree.Document) agree.Observation {

@@ -30,8 +30,8 @@ type publication struct {
 }
 
 func openPublished(path string) (*published, error) {
-	var doc agree.Document
-	if err := statefile.Load(path, &doc); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	doc, err := loadDocument(path)
+	if err != nil {
 		return nil, fmt.Errorf("read the ring: %w", err)
 	}
 	if err := doc.Validate(); err != nil {
@@ -44,6 +44,33 @@ func openPublished(path string) (*published, error) {
 	p := &published{path: path}
 	p.now.Store(first)
 	return p, nil
+}
+
+// savedDocument is the content of the ring's file. A document with a format is in Later. Releases
+// without formats then find an invalid document, refuse to start, and show its Cluster.
+type savedDocument struct {
+	agree.Document
+	Later *agree.Document `json:"later,omitempty"`
+}
+
+func saveDocument(path string, doc agree.Document) error {
+	if doc.Format == 0 {
+		return statefile.Save(path, doc)
+	}
+	notice := agree.Document{Number: doc.Number, Cluster: "runs a later release of Parlor: start this node with that release"}
+	return statefile.Save(path, savedDocument{Document: notice, Later: &doc})
+}
+
+// loadDocument returns a document that is not formed if there is no file.
+func loadDocument(path string) (agree.Document, error) {
+	var saved savedDocument
+	if err := statefile.Load(path, &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return agree.Document{}, err
+	}
+	if saved.Later != nil {
+		return *saved.Later, nil
+	}
+	return saved.Document, nil
 }
 
 // document returns the last published document. It is not formed if there is none.
@@ -64,7 +91,7 @@ func (p *published) put(doc agree.Document, leader string) (bool, error) {
 		return false, err
 	}
 	if doc.Number > before.doc.Number {
-		if err := statefile.Save(p.path, doc); err != nil {
+		if err := saveDocument(p.path, doc); err != nil {
 			return false, err
 		}
 	}
@@ -79,7 +106,7 @@ func publicationOf(doc agree.Document, leader string, before *publication) (*pub
 		return next, nil
 	}
 	v := &View{
-		Cluster: doc.Cluster, Leader: leader, Replicas: doc.Replicas, History: doc.History,
+		Cluster: doc.Cluster, Leader: leader, Replicas: doc.Replicas, History: doc.History, Format: doc.Format,
 		Handover: map[string]bool{},
 	}
 	for _, r := range doc.Rings {
@@ -220,6 +247,8 @@ func (c *Cluster) checkSettings(doc agree.Document) error {
 	switch {
 	case !doc.Formed():
 		return nil
+	case doc.Format > agree.Format:
+		return errors.New("the cluster runs a later release of Parlor: start this node with that release")
 	case doc.Replicas != c.cfg.Replicas:
 		return fmt.Errorf("this node is set to %d replicas, and its cluster to %d: all nodes need the same", c.cfg.Replicas, doc.Replicas)
 	case doc.History != c.cfg.History:

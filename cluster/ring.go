@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/parlor-sse/parlor/cluster/agree"
 )
 
 // Role is a task of a member.
@@ -201,12 +203,24 @@ type View struct {
 	Replicas int    // replicas of a room
 	History  int    // messages that a room keeps
 
+	// Format is the newest format of data and messages that all nodes understand. See Upgraded.
+	Format int
+
 	// Handover is true for each member that has handed over all rooms for the current ring.
 	Handover map[string]bool
 }
 
 // Ring returns the current ring.
 func (v *View) Ring() *Ring { return v.Rings[len(v.Rings)-1] }
+
+// Format is the newest format of data and messages that this release understands.
+const Format = agree.Format
+
+// Upgraded reports whether all nodes run this release or a later one, including those that are away
+// and may return. Only then may a node store or send what the previous release does not understand.
+// Once it is true, it stays true, and the cluster refuses nodes of earlier releases. Other nodes may
+// learn it a moment later. It is false for a nil View.
+func (v *View) Upgraded() bool { return v != nil && v.Format >= agree.Format }
 
 // Holders returns the names of the members with replicas of rooms.
 func (v *View) Holders() []string {

@@ -84,6 +84,7 @@ func (c *Cluster) meta() gossip.Meta {
 		HTTP:     c.cfg.HTTP,
 		Trouble:  c.Trouble(),
 		Stored:   c.cfg.Stored,
+		Format:   agree.Format,
 	}
 	for _, r := range c.cfg.Roles {
 		switch r {
@@ -123,6 +124,7 @@ func nodeInfo(p gossip.Peer) agree.NodeInfo {
 		Front:   p.Meta.Roles.Has(gossip.RoleFront),
 		Room:    p.Meta.Roles.Has(gossip.RoleRoom),
 		Leaving: p.Meta.Leaving,
+		Format:  int(p.Meta.Format),
 	}
 }
 

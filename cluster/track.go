@@ -169,7 +169,10 @@ func (c *Cluster) follow(ctx context.Context) {
 
 func (c *Cluster) refresh() {
 	now := time.Now()
-	c.tracker.update(now, c.record.Cluster(), c.gossip.Peers(), c.gossip.Gone(), c.listed())
+	// Gossip may have admitted a node of an earlier release just before the format rose.
+	format := c.published.document().Format
+	peers := slices.DeleteFunc(c.gossip.Peers(), func(p gossip.Peer) bool { return int(p.Meta.Format) < format })
+	c.tracker.update(now, c.record.Cluster(), peers, c.gossip.Gone(), c.listed())
 	if c.leader.tooFewAlive() {
 		c.tracker.lostContact(now)
 	}

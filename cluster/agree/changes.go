@@ -70,7 +70,8 @@ func (r Ring) caughtUp(d Document, learner Member) bool {
 	return ok && report.Life == learner.Life && report.Version >= r.Placed && report.Version <= r.Version
 }
 
-// updateAddresses updates the addresses of members. This makes no new ring, because the members are the same.
+// updateAddresses updates the addresses and formats of members. This makes no new ring, because the
+// members are the same.
 func updateAddresses(d Document, o Observation, _ Rules) (Document, Change) {
 	next := d.clone()
 	moved := map[string]bool{}
@@ -78,10 +79,10 @@ func updateAddresses(d Document, o Observation, _ Rules) (Document, Change) {
 		for i := range r.Members {
 			m := &r.Members[i]
 			n, alive := o.Alive[m.Name]
-			if !alive || m.Raft == n.Raft && m.Control == n.Control && m.Actors == n.Actors {
+			if !alive || m.Raft == n.Raft && m.Control == n.Control && m.Actors == n.Actors && m.Format == n.Format {
 				continue
 			}
-			m.Raft, m.Control, m.Actors = n.Raft, n.Control, n.Actors
+			m.Raft, m.Control, m.Actors, m.Format = n.Raft, n.Control, n.Actors, n.Format
 			moved[m.Name] = true
 		}
 	}

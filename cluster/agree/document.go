@@ -21,6 +21,9 @@ type Document struct {
 	Replicas int    `json:"replicas"` // replicas of a room
 	History  int    `json:"history"`  // messages that a room keeps
 
+	// Format is understood by all nodes, and nodes with an earlier one are refused. It never falls.
+	Format int `json:"format,omitempty"`
+
 	// Rings are the rings in use, the oldest first. The last one is the current ring.
 	Rings []Ring `json:"rings"`
 
@@ -57,7 +60,8 @@ type Member struct {
 	Front   bool   `json:"front,omitempty"`
 	Room    bool   `json:"room,omitempty"`
 	State   State  `json:"state,omitempty"`
-	Lost    bool   `json:"lost,omitempty"` // its disk counts as lost; only in older rings
+	Lost    bool   `json:"lost,omitempty"`   // its disk counts as lost; only in older rings
+	Format  int    `json:"format,omitempty"` // the newest one that its program understands
 }
 
 // Holds reports whether the member has replicas of rooms.
@@ -106,6 +110,10 @@ func First(cluster string, replicas, history int, members []Member) (Document, e
 		Replicas: replicas,
 		History:  history,
 		Rings:    []Ring{{Version: 1, Placed: 1, Members: members}},
+	}
+	d.Format = Format
+	for _, m := range members {
+		d.Format = min(d.Format, m.Format)
 	}
 	return d, d.Validate()
 }

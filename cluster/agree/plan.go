@@ -26,6 +26,7 @@ const (
 	ReasonLost      Reason = "lost"      // the disk of a removed member counts as lost
 	ReasonFound     Reason = "found"     // a lost member is back
 	ReasonMoved     Reason = "moved"     // a member has a new address
+	ReasonUpgraded  Reason = "upgraded"  // all nodes understand a later format
 )
 
 // Change describes what Plan changed.
@@ -62,6 +63,7 @@ func Plan(d Document, o Observation, r Rules) (Document, Change) {
 	}
 	for _, rule := range []func(Document, Observation, Rules) (Document, Change){
 		removeDead, removeTroubled, acceptRestarted, startLeaving, retire, markLost, markFound, replace, promote, join, updateAddresses,
+		raiseFormat,
 	} {
 		if next, c := rule(d, o, r); c.Reason != ReasonNone {
 			return next, c
@@ -150,6 +152,7 @@ type NodeInfo struct {
 	Front   bool
 	Room    bool
 	Leaving bool // is about to stop
+	Format  int  // the newest one that its program understands
 }
 
 // Absence is what is known about a node that is not alive.
@@ -167,7 +170,7 @@ type Absence struct {
 func (n NodeInfo) Member(name string, s State) Member {
 	return Member{
 		Name: name, Life: n.Life, Raft: n.Raft, Control: n.Control, Actors: n.Actors,
-		Front: n.Front, Room: n.Room, State: s,
+		Front: n.Front, Room: n.Room, State: s, Format: n.Format,
 	}
 }
 

@@ -29,6 +29,7 @@ type Meta struct {
 	HTTP     string // its public address, only for operators
 	Trouble  string // why it can't store rooms, or empty
 	Stored   bool   // it had rooms when it started
+	Format   uint8  // the newest format of data and messages that it understands
 
 	// left means that the node leaves the gossip now. Memberlist does not tell its delegates
 	// whether a node has left or died.
@@ -82,6 +83,7 @@ func (m *Meta) fields() []any {
 		&m.Cluster, &m.Life, &m.Raft, &m.Port, &m.Actors,
 		&m.Roles, &m.Expect, &m.Replicas, &m.History, &m.Leaving,
 		&m.Started, &m.HTTP, &m.left, &m.Trouble, &m.Stored,
+		&m.Format,
 	}
 }
 

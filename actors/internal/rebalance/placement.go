@@ -21,7 +21,7 @@ type Placement struct {
 func NewPlacement(self string, alone *cluster.Ring) *Placement {
 	p := &Placement{self: self, clustered: alone == nil}
 	if alone != nil {
-		p.view.Store(&cluster.View{Rings: []*cluster.Ring{alone}, Leader: self, Replicas: 1})
+		p.view.Store(&cluster.View{Rings: []*cluster.Ring{alone}, Leader: self, Replicas: 1, Format: cluster.Format})
 	}
 	return p
 }
