@@ -68,6 +68,7 @@ type MemoryStore struct {
 	closed bool
 	rooms  map[RoomKey]*memoryRoom
 	index  memoryIndex
+	floors Floors
 }
 
 var _ Store = (*MemoryStore)(nil)
@@ -105,9 +106,11 @@ func (s *MemoryStore) Load(key RoomKey) (*State, error) {
 	}
 	r, ok := s.rooms[key]
 	if !ok {
-		return &State{}, nil
+		return &State{Floor: s.floors.Of(key)}, nil
 	}
-	return r.state(s.histories.Of(key.Kind, s.history)), nil
+	state := r.state(s.histories.Of(key.Kind, s.history))
+	state.Floor = s.floors.Of(key)
+	return state, nil
 }
 
 // Commit implements Store.
@@ -136,6 +139,7 @@ func (s *MemoryStore) applyLocked(w *Write) {
 	}
 	if w.Forget {
 		delete(s.rooms, w.Room)
+		s.floors.Raise(w.Room, w.Floor)
 		s.index.move(w.Room, before, Head{})
 		return
 	}
@@ -155,11 +159,16 @@ func (s *MemoryStore) applyLocked(w *Write) {
 	s.index.move(w.Room, before, r.head)
 }
 
-// Rooms implements Store. It first collects the rooms, and holds no lock while it calls yield.
+// Rooms implements Store.
 func (s *MemoryStore) Rooms(from RoomKey, yield func(RoomKey, Position) bool) error {
+	return s.Heads(from, func(key RoomKey, h Head) bool { return yield(key, h.Last) })
+}
+
+// Heads implements HeadStore. It first collects the rooms, and holds no lock while it calls yield.
+func (s *MemoryStore) Heads(from RoomKey, yield func(RoomKey, Head) bool) error {
 	type entry struct {
 		key  RoomKey
-		last Position
+		head Head
 	}
 	s.mu.RLock()
 	if s.closed {
@@ -169,14 +178,14 @@ func (s *MemoryStore) Rooms(from RoomKey, yield func(RoomKey, Position) bool) er
 	var found []entry
 	for key, r := range s.rooms {
 		if compareRooms(key, from) >= 0 {
-			found = append(found, entry{key, r.head.Last})
+			found = append(found, entry{key, r.head})
 		}
 	}
 	s.mu.RUnlock()
 
 	slices.SortFunc(found, func(a, b entry) int { return compareRooms(a.key, b.key) })
 	for _, e := range found {
-		if !yield(e.key, e.last) {
+		if !yield(e.key, e.head) {
 			break
 		}
 	}
@@ -265,6 +274,11 @@ func (r *memoryRoom) add(t *Turn, head Head, history int) {
 	r.head = head
 	for i := range t.Records {
 		r.append(t.Records[i], history)
+	}
+	if e := t.Erase; e != nil {
+		if r.records = e.Apply(r.records); e.Keys {
+			r.keys = nil
+		}
 	}
 	if t.Key != nil {
 		r.put(*t.Key)

@@ -90,7 +90,11 @@ type Turn struct {
 	Records []Record  // without gaps, all of one epoch, after the room's newest message; may be empty
 	Key     *KeyEntry // nil if the request had none
 	Change  *Change   // nil if the stored values and the alarm do not change
+	Erase   *Erasure  // nil if nothing is erased
 }
+
+// plain reports whether the turn is one message and nothing else, except for a key.
+func (t *Turn) plain() bool { return len(t.Records) == 1 && t.Change == nil && t.Erase == nil }
 
 // Change is what a turn changes in the stored values and the alarm of a room.
 type Change struct {
@@ -132,7 +136,7 @@ type Head struct {
 // only used if the turn has a Change.
 func (h Head) After(t *Turn, storage *Storage) Head {
 	h.Turn++
-	if len(t.Records) != 1 || t.Change != nil {
+	if !t.plain() {
 		h.Uneven = true
 	}
 	if n := len(t.Records); n > 0 {

@@ -24,6 +24,8 @@ type State struct {
 	Keys    []KeyEntry // in no particular order
 	Storage *Storage   // nil if nothing is stored; the caller owns it
 	Fence   Fence      // zero for a room that was never replicated
+	// Floor is at least as high as every Write.Floor with which a room of this name was forgotten.
+	Floor uint64
 	// Damaged is true if some of the room's data is damaged and was left out. Then History is
 	// shorter than what was committed, or entries are missing from Keys, or Torn is true.
 	Damaged bool
@@ -42,6 +44,7 @@ type Write struct {
 	Fence  *Fence    // the room's new fence; nil: it does not change
 	Copy   *Snapshot // replaces everything that is stored of the room
 	Forget bool      // removes everything that is stored of the room, also its fence
+	Floor  uint64    // with Forget: the highest epoch of a deleted room; 0 if the room lives on elsewhere
 }
 
 // Life identifies a period in which the store has lost no writes. If a store was not closed
@@ -76,7 +79,8 @@ type Store interface {
 	Life() Life
 
 	// Load returns what the store has of the room after the last Commit that returned. For an
-	// unknown room, the State is zero. Load never shows writes that are not durable yet. It may
+	// unknown room, the State is zero except for Floor.
+	// Load never shows writes that are not durable yet. It may
 	// read from disk, and may wait for a Commit that writes to the room. The caller owns the
 	// State, but must not change the bytes of its records and items, which are shared.
 	//

@@ -54,6 +54,8 @@ func (w *Write) check() error {
 		if turn || snapshot || w.Fence != nil {
 			return errors.New("a write that removes a room also has a turn, a snapshot or a fence")
 		}
+	case w.Floor != 0:
+		return errors.New("a floor without the removal of the room")
 	case turn && snapshot:
 		return errors.New("both a turn and a snapshot")
 	case snapshot && w.Fence == nil:
@@ -85,7 +87,7 @@ func (w *Write) checkTurn() error {
 // checkAfter returns an error if h can't be the head after the turn. The turn itself must be valid.
 func (h *Head) checkAfter(t *Turn) error {
 	n := len(t.Records)
-	if !h.Uneven && (n != 1 || t.Change != nil) {
+	if !h.Uneven && !t.plain() {
 		return fmt.Errorf("turn of %d messages in a room where every turn is one message", n)
 	}
 	if n > 0 && t.Records[n-1].Position != h.Last {

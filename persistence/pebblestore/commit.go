@@ -71,16 +71,28 @@ type roomPlan struct {
 	alarm   bool   // the room's alarm may change
 	newest  uint64 // seq of the newest message after the commit
 	direct  bool   // the writes are stored under their own keys, and not in the journal
+
+	first int                 // index of the first write
+	keys  int                 // index of the last write that erases the idempotency keys
+	erase persistence.Erasure // all that the writes after replace erase
 }
 
 // fill fills an empty plan from the writes.
 func (p plan) fill(writes []persistence.Write) {
 	for i := range writes {
 		w := &writes[i]
-		room := p[w.Room]
+		room, known := p[w.Room]
+		if !known {
+			room.first = i
+		}
 		switch {
 		case w.Turn != nil:
 			room.head, room.newest = i, w.Head.Last.Seq
+			if e := w.Turn.Erase; e != nil {
+				if room.erase = room.erase.With(e); e.Keys {
+					room.keys = i
+				}
+			}
 			if c := w.Turn.Change; c != nil {
 				room.alarm = room.alarm || c.Alarm != nil
 				if c.Clear {
@@ -88,9 +100,9 @@ func (p plan) fill(writes []persistence.Write) {
 				}
 			}
 		case w.Copy != nil:
-			room = roomPlan{head: i, replace: i, clear: i, alarm: true, newest: w.Copy.Last.Seq}
+			room = roomPlan{first: i, head: i, replace: i, clear: i, alarm: true, newest: w.Copy.Last.Seq}
 		case w.Forget:
-			room = roomPlan{head: i, replace: i, clear: i, alarm: true}
+			room = roomPlan{first: i, head: i, replace: i, clear: i, alarm: true}
 		}
 		room.direct = room.direct || !fitsJournal(w)
 		p[w.Room] = room
@@ -152,17 +164,23 @@ func (b *batch) commit(opts *pebble.WriteOptions) (err error) {
 // batch gets only the last meta and the messages that the history still needs, and nothing that
 // comes before a Copy or a Forget.
 func (b *batch) write(i int, w *persistence.Write, p roomPlan) {
+	if w.Floor != 0 {
+		b.raiseFloor(w.Room, w.Floor)
+	}
 	if i < p.replace {
 		return
+	}
+	if i == p.first && !p.erase.IsZero() && w.Copy == nil && !w.Forget {
+		b.erase(w.Room, &p.erase)
 	}
 	var head *persistence.Head // after the write; nil if the write does not change it
 	switch {
 	case w.Turn != nil:
 		head = &w.Head
-		b.putTurn(w, p.newest, i >= p.clear)
+		b.putTurn(i, w, &p)
 	case w.Copy != nil:
 		head = &w.Copy.Head
-		b.putSnapshot(w.Room, w.Copy, p.newest, i >= p.clear)
+		b.putSnapshot(i, w.Room, w.Copy, &p)
 	case w.Forget:
 		head = &persistence.Head{}
 		b.deleteRoom(w.Room)
@@ -182,13 +200,13 @@ func (b *batch) write(i int, w *persistence.Write, p roomPlan) {
 	}
 }
 
-// putTurn adds the turn of a write, without the head.
-func (b *batch) putTurn(w *persistence.Write, newest uint64, withItems bool) {
-	b.putRecords(w.Room, w.Turn.Records, newest)
-	if w.Turn.Key != nil {
+// putTurn adds the turn of write i, without the head.
+func (b *batch) putTurn(i int, w *persistence.Write, p *roomPlan) {
+	b.putRecords(w.Room, p.erase.Apply(w.Turn.Records), p.newest)
+	if w.Turn.Key != nil && i >= p.keys {
 		b.putKeyEntry(w.Room, w.Turn.Key)
 	}
-	if w.Turn.Change != nil && withItems {
+	if w.Turn.Change != nil && i >= p.clear {
 		b.changeItems(w.Room, w.Turn.Change)
 	}
 	if w.Head.Turn == 1 {
@@ -196,18 +214,20 @@ func (b *batch) putTurn(w *persistence.Write, newest uint64, withItems bool) {
 	}
 }
 
-// putSnapshot replaces the messages, idempotency keys and items of the room.
-func (b *batch) putSnapshot(room persistence.RoomKey, s *persistence.Snapshot, newest uint64, withItems bool) {
+// putSnapshot replaces the messages, idempotency keys and items of the room with those of write i.
+func (b *batch) putSnapshot(i int, room persistence.RoomKey, s *persistence.Snapshot, p *roomPlan) {
 	b.deleteParts(room)
 	if s.Turn == 0 {
 		b.deleteMeta(room)
 		return
 	}
-	b.putRecords(room, s.History, newest)
-	for i := range s.Keys {
-		b.putKeyEntry(room, &s.Keys[i])
+	b.putRecords(room, p.erase.Apply(s.History), p.newest)
+	if i >= p.keys {
+		for k := range s.Keys {
+			b.putKeyEntry(room, &s.Keys[k])
+		}
 	}
-	if withItems {
+	if i >= p.clear {
 		s.Storage.Ascend("", func(it persistence.Item) bool {
 			b.putItem(room, &it)
 			return true

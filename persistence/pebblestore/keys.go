@@ -11,6 +11,7 @@ import (
 // All keys of the store:
 //
 //	0x00 name                        about the store itself
+//	0x00 "floor" group               the floor of a group of rooms; see persistence.Floors
 //	0x00 "journal" number            a journal entry; the value is a Pebble batch
 //	'a' time kind 0x00 name          a room's alarm; the value is empty
 //	'f' kind 0x00 name               a room's fence
@@ -47,6 +48,7 @@ const (
 const (
 	keyFormat  = "\x00format" // version of the format, decimal
 	keyLife    = "\x00life"
+	keyFloor   = "\x00floor"   // followed by the group, in two bytes
 	keyJournal = "\x00journal" // followed by the number of an entry
 )
 

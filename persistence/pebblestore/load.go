@@ -37,7 +37,9 @@ func (s *Store) Load(key persistence.RoomKey) (*persistence.State, error) {
 		s.metrics.damaged.Inc()
 		s.log.Error("room is damaged, and what can't be read is left out", "room", key.String(), "err", room.damaged)
 	}
-	return room.state(s.cfg.history(key)), nil
+	state := room.state(s.cfg.history(key))
+	state.Floor = s.floors.of(key)
+	return state, nil
 }
 
 func (s *Store) load(key persistence.RoomKey) (*storedRoom, error) {

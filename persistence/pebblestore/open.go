@@ -180,9 +180,13 @@ func (s *Store) begin(end closeState) error {
 			return err
 		}
 	}
+	unused, err := s.floors.read(s.db)
+	if err != nil {
+		return err
+	}
 	s.life = st.life
 	if end != closedClean || st.format == 0 {
-		s.life = st.life.Next(uint64(s.cfg.Now().UnixMilli()))
+		s.life = st.life.Next(max(uint64(s.cfg.Now().UnixMilli()), unused))
 	}
 	if err := s.writeNodeState(nodeState{format: formatVersion, life: s.life}); err != nil {
 		return err

@@ -33,6 +33,22 @@ func (s *Store) Rooms(from persistence.RoomKey, yield func(persistence.RoomKey, 
 	return s.view("rooms", true, func(snap *pebble.Snapshot) error { return walkRooms(snap, from, yield) })
 }
 
+// Heads implements persistence.HeadStore.
+func (s *Store) Heads(from persistence.RoomKey, yield func(persistence.RoomKey, persistence.Head) bool) error {
+	return s.view("heads", true, func(snap *pebble.Snapshot) error {
+		return walkMetas(snap, from, func(room persistence.RoomKey, value []byte) (bool, error) {
+			if value == nil {
+				return yield(room, persistence.Head{}), nil
+			}
+			meta, err := persistence.DecodeMeta(value)
+			if errors.Is(err, persistence.ErrCorrupt) {
+				return true, nil
+			}
+			return err == nil && yield(room, meta.Head), err
+		})
+	})
+}
+
 // Alarms implements persistence.Store.
 func (s *Store) Alarms(until int64, yield func(persistence.RoomKey, int64) bool) error {
 	return s.view("alarms", false, func(snap *pebble.Snapshot) error { return walkAlarms(snap, until, yield) })
@@ -92,9 +108,28 @@ func walkAlarms(r pebble.Reader, until int64, yield func(persistence.RoomKey, in
 	})
 }
 
-// walkRooms calls yield for all rooms, beginning with from. It merges the rooms that have a meta
-// with those that have a fence.
+// walkRooms calls yield for all rooms, beginning with from, with the position of the newest message.
+// If the meta is damaged, the position is zero, and Load returns the error.
 func walkRooms(r pebble.Reader, from persistence.RoomKey, yield func(persistence.RoomKey, persistence.Position) bool) error {
+	return walkMetas(r, from, func(room persistence.RoomKey, meta []byte) (bool, error) {
+		var last persistence.Position
+		if meta != nil {
+			var err error
+			if last, err = persistence.DecodeLast(meta); err != nil && !errors.Is(err, persistence.ErrCorrupt) {
+				return false, err
+			}
+		}
+		return yield(room, last), nil
+	})
+}
+
+// metaVisitor gets the stored form of a room's meta, or nil if the room has only a fence. It reports
+// whether the walk continues.
+type metaVisitor func(room persistence.RoomKey, meta []byte) (more bool, err error)
+
+// walkMetas visits all rooms, beginning with from. It merges the rooms that have a meta with those
+// that have a fence.
+func walkMetas(r pebble.Reader, from persistence.RoomKey, visit metaVisitor) error {
 	metas, err := newRoomWalk(r, prefixMeta, from)
 	if err != nil {
 		return err
@@ -103,10 +138,10 @@ func walkRooms(r pebble.Reader, from persistence.RoomKey, yield func(persistence
 	if err != nil {
 		return errors.Join(err, metas.close())
 	}
-	return errors.Join(mergeRooms(metas, fences, yield), fences.close(), metas.close())
+	return errors.Join(mergeRooms(metas, fences, visit), fences.close(), metas.close())
 }
 
-func mergeRooms(metas, fences *roomWalk, yield func(persistence.RoomKey, persistence.Position) bool) error {
+func mergeRooms(metas, fences *roomWalk, visit metaVisitor) error {
 	// If one walk fails, both end, because the other one alone would show only some of the rooms.
 	// The failed walk returns its error when it is closed.
 	for (metas.valid || fences.valid) && !metas.failed() && !fences.failed() {
@@ -119,14 +154,16 @@ func mergeRooms(metas, fences *roomWalk, yield func(persistence.RoomKey, persist
 		if !ok {
 			return fmt.Errorf("room key %q: %w", at.it.Key(), persistence.ErrCorrupt)
 		}
-		var last persistence.Position
+		var meta []byte
 		if order <= 0 {
 			var err error
-			if last, err = metas.last(); err != nil {
-				return fmt.Errorf("room %q: %w", key, err)
+			if meta, err = metas.it.ValueAndErr(); err != nil {
+				return fmt.Errorf("room %q: %w", key, asCorrupt(err))
 			}
 		}
-		if !yield(key, last) {
+		if more, err := visit(key, meta); err != nil {
+			return fmt.Errorf("room %q: %w", key, err)
+		} else if !more {
 			return nil
 		}
 		if order <= 0 {
@@ -169,20 +206,6 @@ func (w *roomWalk) compare(other *roomWalk) int {
 		return 1
 	}
 	return bytes.Compare(w.it.Key()[1:], other.it.Key()[1:])
-}
-
-// last returns the position of the room's newest message. If the meta is damaged, the position is
-// zero, and Load returns the error.
-func (w *roomWalk) last() (persistence.Position, error) {
-	value, err := w.it.ValueAndErr()
-	if err != nil {
-		return persistence.Position{}, asCorrupt(err)
-	}
-	last, err := persistence.DecodeLast(value)
-	if errors.Is(err, persistence.ErrCorrupt) {
-		return persistence.Position{}, nil
-	}
-	return last, err
 }
 
 // close ends the walk and returns its error.

@@ -27,6 +27,7 @@ type Store struct {
 	sync    *pebble.WriteOptions
 
 	gate   *gate
+	floors floors
 	failed atomic.Pointer[error] // first fatal error; nil while there is none
 
 	// writing is locked while rooms are written: by Commit, for a checkpoint, and by Load when it

@@ -224,6 +224,16 @@ func (a *modelRoom) add(t persistence.Turn) persistence.Write {
 	}
 	a.head = a.head.After(&t, a.storage())
 	a.history = append(a.history, t.Records...)
+	if e := t.Erase; e != nil {
+		for i, r := range a.history {
+			if r.Seq <= e.Through || slices.Contains(e.Seqs, r.Seq) {
+				a.history[i].Event, a.history[i].Data = "", nil
+			}
+		}
+		if e.Keys {
+			clear(a.keys)
+		}
+	}
 	if t.Key != nil {
 		a.keys[t.Key.Slot] = *t.Key
 	}

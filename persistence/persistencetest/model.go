@@ -112,6 +112,11 @@ func (m *model) write(key persistence.RoomKey, r *modelRoom) persistence.Write {
 		return forgetWrite(key)
 	}
 	w := m.turn(r.clone())
+	if last := w.Head.Last.Seq; last > 0 && w.Head.Uneven && m.rng.IntN(4) == 0 {
+		w.Turn.Erase = &persistence.Erasure{
+			Through: last - min(last, m.rng.Uint64N(20)), Seqs: []uint64{last - min(last-1, m.rng.Uint64N(5))}, Keys: m.rng.IntN(2) == 0,
+		}
+	}
 	if m.rng.IntN(3) == 0 {
 		w = withKey(w, keyAt(m.slot(), w.Head.Last))
 		w.Turn.Key.Turn = w.Head.Turn

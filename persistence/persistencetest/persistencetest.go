@@ -51,6 +51,8 @@ func Run(t *testing.T, newSubject func(t *testing.T) Subject) {
 		{name: "SnapshotReplacesEverything", run: withStore(testSnapshotReplacesEverything)},
 		{name: "SnapshotContinues", run: withStore(testSnapshotContinues)},
 		{name: "Forget", run: withStore(testForget)},
+		{name: "Floor", run: testFloor},
+		{name: "Heads", run: withStore(testHeads)},
 		{name: "MixedBatch", run: withStore(testMixedBatch)},
 		{name: "InvalidWrite", run: withStore(testInvalidWrite)},
 		{name: "InvalidTurn", run: withStore(testInvalidTurn)},

@@ -236,3 +236,46 @@ func testRoomsCallsStore(t *testing.T, s persistence.Store) {
 		t.Fatalf("the walk saw %v, want %v", got, want)
 	}
 }
+
+// testHeads checks the list of heads, also in the way that stores without one of their own get it.
+func testHeads(t *testing.T, s persistence.Store) {
+	stores := newModelRoom(room("c")).turn(7, 0, put(item("1", 1)))
+	commit(t, s, write(room("a"), epoch7, 1), write(room("b"), epoch7, 1), stores, fenceWrite(room("d"), 1))
+	commit(t, s, write(room("b"), epoch7, 2))
+	want := map[string]persistence.Head{"b": write(room("b"), epoch7, 2).Head, "c": stores.Head, "d": {}}
+	for _, store := range []persistence.Store{s, struct{ persistence.Store }{s}} {
+		got := map[string]persistence.Head{}
+		err := persistence.Heads(store, room("b"), func(key persistence.RoomKey, h persistence.Head) bool {
+			got[key.Name] = h
+			return true
+		})
+		if err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("heads of %T are %v, %v, want %v", store, got, err, want)
+		}
+	}
+}
+
+// testFloor checks that a store remembers the epoch of a deleted room, although it forgets the room.
+func testFloor(t *testing.T, subject Subject) {
+	s := subject.Open(t, history)
+	key, floor := room("a"), s.Life().Epoch+1_000_000_000
+	check := func() {
+		t.Helper()
+		if got := load(t, s, key).Floor; got != floor {
+			t.Fatalf("floor is %d, want %d", got, floor)
+		}
+	}
+	commit(t, s, write(key, epoch7, 1), persistence.Write{Room: key, Forget: true, Floor: floor}, forgetWrite(key))
+	check()
+	commit(t, s, persistence.Write{Room: key, Forget: true, Floor: floor - 1})
+	check()
+	if subject.Crash != nil {
+		subject.Crash(t)
+		s = subject.Open(t, history)
+		check()
+		if life := s.Life().Epoch; life <= floor+1 {
+			t.Errorf("life after a crash is %d, but rooms may have used %d", life, floor+1)
+		}
+	}
+	closeStore(t, s)
+}

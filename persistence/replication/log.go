@@ -113,10 +113,29 @@ func (l *log) add(t *persistence.Turn) {
 		l.storage.Apply(t.Change)
 	}
 	l.head = l.head.After(t, l.storage)
+	l.addToWindow(t)
+	if t.Erase != nil {
+		l.erase(t.Erase)
+	}
 	if t.Key != nil {
 		l.addKey(t.Key)
 	}
-	l.addToWindow(t)
+}
+
+// erase removes what the erasure names. Turns are shared, so those that change are replaced.
+func (l *log) erase(e *persistence.Erasure) {
+	if e.Keys {
+		l.keys, l.answerBytes = nil, 0
+	}
+	l.older = e.Apply(l.older)
+	l.olderBytes, l.recordBytes = recordsSize(l.older), 0
+	for i := range l.window {
+		if t := *l.window[i].turn; slices.ContainsFunc(t.Records, e.Changes) {
+			t.Records = e.Apply(t.Records)
+			l.window[i].turn = &t
+		}
+		l.recordBytes += recordsSize(l.window[i].turn.Records)
+	}
 }
 
 func (l *log) addKey(k *persistence.KeyEntry) {

@@ -100,6 +100,9 @@ func turnsOf(turns []persistence.Turn) []*Turn {
 		if t.Key != nil {
 			m.Key = keyEntryOf(t.Key)
 		}
+		if e := t.Erase; e != nil {
+			m.Erase = &Erase{Through: e.Through, Seqs: e.Seqs, Keys: e.Keys}
+		}
 		if c := t.Change; c != nil {
 			m.Change = &StorageChange{Clear: c.Clear, Puts: convert(c.Puts, itemOf), Deletes: c.Deletes}
 			if c.Alarm != nil {
@@ -126,6 +129,9 @@ func (m *Turn) turn() persistence.Turn {
 	if m.Key != nil {
 		e := m.Key.entry()
 		t.Key = &e
+	}
+	if e := m.Erase; e != nil {
+		t.Erase = &persistence.Erasure{Through: e.Through, Seqs: e.Seqs, Keys: e.Keys}
 	}
 	if c := m.Change; c != nil {
 		t.Change = &persistence.Change{

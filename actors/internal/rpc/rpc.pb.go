@@ -156,7 +156,7 @@ func (x Presence_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Presence_Change.Descriptor instead.
 func (Presence_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{31, 0}
+	return file_rpc_proto_rawDescGZIP(), []int{32, 0}
 }
 
 type Request struct {
@@ -173,6 +173,7 @@ type Request struct {
 	//	*Request_Disconnect
 	//	*Request_Find
 	//	*Request_Admit
+	//	*Request_Delete
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -303,6 +304,15 @@ func (x *Request) GetAdmit() *Admit {
 	return nil
 }
 
+func (x *Request) GetDelete() *DeleteRoom {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Delete); ok {
+			return x.Delete
+		}
+	}
+	return nil
+}
+
 type isRequest_Kind interface {
 	isRequest_Kind()
 }
@@ -343,6 +353,10 @@ type Request_Admit struct {
 	Admit *Admit `protobuf:"bytes,10,opt,name=admit,oneof"`
 }
 
+type Request_Delete struct {
+	Delete *DeleteRoom `protobuf:"bytes,20,opt,name=delete,oneof"`
+}
+
 func (*Request_Publish) isRequest_Kind() {}
 
 func (*Request_Call) isRequest_Kind() {}
@@ -360,6 +374,8 @@ func (*Request_Disconnect) isRequest_Kind() {}
 func (*Request_Find) isRequest_Kind() {}
 
 func (*Request_Admit) isRequest_Kind() {}
+
+func (*Request_Delete) isRequest_Kind() {}
 
 type Answer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -1170,6 +1186,51 @@ func (*CreateRoom) Descriptor() ([]byte, []int) {
 	return file_rpc_proto_rawDescGZIP(), []int{9}
 }
 
+// DeleteRoom deletes all that the room has.
+type DeleteRoom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Retry         []byte                 `protobuf:"bytes,1,opt,name=retry" json:"retry,omitempty"` // as in Publish
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRoom) Reset() {
+	*x = DeleteRoom{}
+	mi := &file_rpc_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRoom) ProtoMessage() {}
+
+func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
+func (*DeleteRoom) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *DeleteRoom) GetRetry() []byte {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
+}
+
 // FindRoom asks a node for the room with an object id.
 type FindRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1181,7 +1242,7 @@ type FindRoom struct {
 
 func (x *FindRoom) Reset() {
 	*x = FindRoom{}
-	mi := &file_rpc_proto_msgTypes[10]
+	mi := &file_rpc_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1254,7 @@ func (x *FindRoom) String() string {
 func (*FindRoom) ProtoMessage() {}
 
 func (x *FindRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[10]
+	mi := &file_rpc_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1267,7 @@ func (x *FindRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRoom.ProtoReflect.Descriptor instead.
 func (*FindRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{10}
+	return file_rpc_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FindRoom) GetKind() string {
@@ -1232,7 +1293,7 @@ type FoundRoom struct {
 
 func (x *FoundRoom) Reset() {
 	*x = FoundRoom{}
-	mi := &file_rpc_proto_msgTypes[11]
+	mi := &file_rpc_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1305,7 @@ func (x *FoundRoom) String() string {
 func (*FoundRoom) ProtoMessage() {}
 
 func (x *FoundRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[11]
+	mi := &file_rpc_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1318,7 @@ func (x *FoundRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRoom.ProtoReflect.Descriptor instead.
 func (*FoundRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{11}
+	return file_rpc_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FoundRoom) GetRoom() *RoomKey {
@@ -1275,7 +1336,7 @@ type DescribeRoom struct {
 
 func (x *DescribeRoom) Reset() {
 	*x = DescribeRoom{}
-	mi := &file_rpc_proto_msgTypes[12]
+	mi := &file_rpc_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1348,7 @@ func (x *DescribeRoom) String() string {
 func (*DescribeRoom) ProtoMessage() {}
 
 func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[12]
+	mi := &file_rpc_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1361,7 @@ func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRoom.ProtoReflect.Descriptor instead.
 func (*DescribeRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{12}
+	return file_rpc_proto_rawDescGZIP(), []int{13}
 }
 
 type Description struct {
@@ -1321,7 +1382,7 @@ type Description struct {
 
 func (x *Description) Reset() {
 	*x = Description{}
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1333,7 +1394,7 @@ func (x *Description) String() string {
 func (*Description) ProtoMessage() {}
 
 func (x *Description) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1346,7 +1407,7 @@ func (x *Description) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Description.ProtoReflect.Descriptor instead.
 func (*Description) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{13}
+	return file_rpc_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Description) GetOwner() string {
@@ -1427,7 +1488,7 @@ type ReadHistory struct {
 
 func (x *ReadHistory) Reset() {
 	*x = ReadHistory{}
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1500,7 @@ func (x *ReadHistory) String() string {
 func (*ReadHistory) ProtoMessage() {}
 
 func (x *ReadHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1513,7 @@ func (x *ReadHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistory.ProtoReflect.Descriptor instead.
 func (*ReadHistory) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{14}
+	return file_rpc_proto_rawDescGZIP(), []int{15}
 }
 
 type History struct {
@@ -1464,7 +1525,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1476,7 +1537,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1489,7 +1550,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{15}
+	return file_rpc_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *History) GetRecords() []*Record {
@@ -1507,7 +1568,7 @@ type ListSubscribers struct {
 
 func (x *ListSubscribers) Reset() {
 	*x = ListSubscribers{}
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1519,7 +1580,7 @@ func (x *ListSubscribers) String() string {
 func (*ListSubscribers) ProtoMessage() {}
 
 func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1532,7 +1593,7 @@ func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscribers.ProtoReflect.Descriptor instead.
 func (*ListSubscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{16}
+	return file_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 type Subscribers struct {
@@ -1545,7 +1606,7 @@ type Subscribers struct {
 
 func (x *Subscribers) Reset() {
 	*x = Subscribers{}
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1557,7 +1618,7 @@ func (x *Subscribers) String() string {
 func (*Subscribers) ProtoMessage() {}
 
 func (x *Subscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1570,7 +1631,7 @@ func (x *Subscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribers.ProtoReflect.Descriptor instead.
 func (*Subscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{17}
+	return file_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Subscribers) GetSubscribers() []*Subscriber {
@@ -1597,7 +1658,7 @@ type Disconnect struct {
 
 func (x *Disconnect) Reset() {
 	*x = Disconnect{}
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1670,7 @@ func (x *Disconnect) String() string {
 func (*Disconnect) ProtoMessage() {}
 
 func (x *Disconnect) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1683,7 @@ func (x *Disconnect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnect.ProtoReflect.Descriptor instead.
 func (*Disconnect) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{18}
+	return file_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Disconnect) GetClient() string {
@@ -1641,7 +1702,7 @@ type Disconnected struct {
 
 func (x *Disconnected) Reset() {
 	*x = Disconnected{}
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1653,7 +1714,7 @@ func (x *Disconnected) String() string {
 func (*Disconnected) ProtoMessage() {}
 
 func (x *Disconnected) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1666,7 +1727,7 @@ func (x *Disconnected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnected.ProtoReflect.Descriptor instead.
 func (*Disconnected) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{19}
+	return file_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Disconnected) GetStreams() int64 {
@@ -1691,7 +1752,7 @@ type FromHub struct {
 
 func (x *FromHub) Reset() {
 	*x = FromHub{}
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1764,7 @@ func (x *FromHub) String() string {
 func (*FromHub) ProtoMessage() {}
 
 func (x *FromHub) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1777,7 @@ func (x *FromHub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromHub.ProtoReflect.Descriptor instead.
 func (*FromHub) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{20}
+	return file_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FromHub) GetRoom() *RoomKey {
@@ -1795,7 +1856,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1868,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1881,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{21}
+	return file_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Attach) GetHave() *Position {
@@ -1852,7 +1913,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1864,7 +1925,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1877,7 +1938,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{22}
+	return file_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 // StreamChanges reports which streams were opened and closed at the node.
@@ -1894,7 +1955,7 @@ type StreamChanges struct {
 
 func (x *StreamChanges) Reset() {
 	*x = StreamChanges{}
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +1967,7 @@ func (x *StreamChanges) String() string {
 func (*StreamChanges) ProtoMessage() {}
 
 func (x *StreamChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +1980,7 @@ func (x *StreamChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamChanges.ProtoReflect.Descriptor instead.
 func (*StreamChanges) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{23}
+	return file_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StreamChanges) GetJoins() []*Subscriber {
@@ -1976,7 +2037,7 @@ type FromOwner struct {
 
 func (x *FromOwner) Reset() {
 	*x = FromOwner{}
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2049,7 @@ func (x *FromOwner) String() string {
 func (*FromOwner) ProtoMessage() {}
 
 func (x *FromOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2062,7 @@ func (x *FromOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromOwner.ProtoReflect.Descriptor instead.
 func (*FromOwner) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{24}
+	return file_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FromOwner) GetRoom() *RoomKey {
@@ -2140,7 +2201,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2152,7 +2213,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2165,7 +2226,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{25}
+	return file_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Attached) GetLineage() []*Span {
@@ -2213,7 +2274,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2286,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2299,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{26}
+	return file_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Messages) GetRecords() []*Record {
@@ -2253,13 +2314,14 @@ type Erase struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Through       uint64                 `protobuf:"varint,1,opt,name=through" json:"through,omitempty"`  // all up to this seq
 	Seqs          []uint64               `protobuf:"varint,2,rep,packed,name=seqs" json:"seqs,omitempty"` // and these
+	Keys          bool                   `protobuf:"varint,3,opt,name=keys" json:"keys,omitempty"`        // in a turn: the idempotency keys of earlier turns, too
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2333,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2346,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{27}
+	return file_rpc_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Erase) GetThrough() uint64 {
@@ -2301,6 +2363,13 @@ func (x *Erase) GetSeqs() []uint64 {
 	return nil
 }
 
+func (x *Erase) GetKeys() bool {
+	if x != nil {
+		return x.Keys
+	}
+	return false
+}
+
 // Transient is an event without a position. If it has no recipients, it is for all streams.
 type Transient struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2313,7 +2382,7 @@ type Transient struct {
 
 func (x *Transient) Reset() {
 	*x = Transient{}
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2325,7 +2394,7 @@ func (x *Transient) String() string {
 func (*Transient) ProtoMessage() {}
 
 func (x *Transient) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2338,7 +2407,7 @@ func (x *Transient) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transient.ProtoReflect.Descriptor instead.
 func (*Transient) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{28}
+	return file_rpc_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Transient) GetEvent() string {
@@ -2376,7 +2445,7 @@ type CloseStreams struct {
 
 func (x *CloseStreams) Reset() {
 	*x = CloseStreams{}
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2457,7 @@ func (x *CloseStreams) String() string {
 func (*CloseStreams) ProtoMessage() {}
 
 func (x *CloseStreams) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2470,7 @@ func (x *CloseStreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreams.ProtoReflect.Descriptor instead.
 func (*CloseStreams) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{29}
+	return file_rpc_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CloseStreams) GetTo() *Recipients {
@@ -2453,7 +2522,7 @@ type Recipients struct {
 
 func (x *Recipients) Reset() {
 	*x = Recipients{}
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2534,7 @@ func (x *Recipients) String() string {
 func (*Recipients) ProtoMessage() {}
 
 func (x *Recipients) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2547,7 @@ func (x *Recipients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recipients.ProtoReflect.Descriptor instead.
 func (*Recipients) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{30}
+	return file_rpc_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Recipients) GetClient() string {
@@ -2529,7 +2598,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2610,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2623,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{31}
+	return file_rpc_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Presence) GetChange() Presence_Change {
@@ -2594,7 +2663,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2606,7 +2675,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2619,7 +2688,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{32}
+	return file_rpc_proto_rawDescGZIP(), []int{33}
 }
 
 type ToReplica struct {
@@ -2638,7 +2707,7 @@ type ToReplica struct {
 
 func (x *ToReplica) Reset() {
 	*x = ToReplica{}
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +2719,7 @@ func (x *ToReplica) String() string {
 func (*ToReplica) ProtoMessage() {}
 
 func (x *ToReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +2732,7 @@ func (x *ToReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToReplica.ProtoReflect.Descriptor instead.
 func (*ToReplica) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{33}
+	return file_rpc_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ToReplica) GetKind() isToReplica_Kind {
@@ -2771,6 +2840,8 @@ type Replicate struct {
 	//	*Replicate_Check
 	//	*Replicate_Checked
 	//	*Replicate_Transfer
+	//	*Replicate_Forget
+	//	*Replicate_Forgot
 	Kind          isReplicate_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2778,7 +2849,7 @@ type Replicate struct {
 
 func (x *Replicate) Reset() {
 	*x = Replicate{}
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2790,7 +2861,7 @@ func (x *Replicate) String() string {
 func (*Replicate) ProtoMessage() {}
 
 func (x *Replicate) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2803,7 +2874,7 @@ func (x *Replicate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replicate.ProtoReflect.Descriptor instead.
 func (*Replicate) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{34}
+	return file_rpc_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Replicate) GetRoom() *RoomKey {
@@ -2935,6 +3006,24 @@ func (x *Replicate) GetTransfer() *Transfer {
 	return nil
 }
 
+func (x *Replicate) GetForget() *Forget {
+	if x != nil {
+		if x, ok := x.Kind.(*Replicate_Forget); ok {
+			return x.Forget
+		}
+	}
+	return nil
+}
+
+func (x *Replicate) GetForgot() *Forgot {
+	if x != nil {
+		if x, ok := x.Kind.(*Replicate_Forgot); ok {
+			return x.Forgot
+		}
+	}
+	return nil
+}
+
 type isReplicate_Kind interface {
 	isReplicate_Kind()
 }
@@ -2987,6 +3076,14 @@ type Replicate_Transfer struct {
 	Transfer *Transfer `protobuf:"bytes,14,opt,name=transfer,oneof"`
 }
 
+type Replicate_Forget struct {
+	Forget *Forget `protobuf:"bytes,15,opt,name=forget,oneof"`
+}
+
+type Replicate_Forgot struct {
+	Forgot *Forgot `protobuf:"bytes,16,opt,name=forgot,oneof"`
+}
+
 func (*Replicate_Prepare) isReplicate_Kind() {}
 
 func (*Replicate_Promise) isReplicate_Kind() {}
@@ -3011,6 +3108,10 @@ func (*Replicate_Checked) isReplicate_Kind() {}
 
 func (*Replicate_Transfer) isReplicate_Kind() {}
 
+func (*Replicate_Forget) isReplicate_Kind() {}
+
+func (*Replicate_Forgot) isReplicate_Kind() {}
+
 type Ballot struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch" json:"epoch,omitempty"`
@@ -3023,7 +3124,7 @@ type Ballot struct {
 
 func (x *Ballot) Reset() {
 	*x = Ballot{}
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3136,7 @@ func (x *Ballot) String() string {
 func (*Ballot) ProtoMessage() {}
 
 func (x *Ballot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3149,7 @@ func (x *Ballot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ballot.ProtoReflect.Descriptor instead.
 func (*Ballot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{35}
+	return file_rpc_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Ballot) GetEpoch() uint64 {
@@ -3081,13 +3182,14 @@ func (x *Ballot) GetStartRing() uint64 {
 
 type Prepare struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Peek          bool                   `protobuf:"varint,1,opt,name=peek" json:"peek,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3201,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3214,14 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{36}
+	return file_rpc_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *Prepare) GetPeek() bool {
+	if x != nil {
+		return x.Peek
+	}
+	return false
 }
 
 type Promise struct {
@@ -3126,13 +3235,14 @@ type Promise struct {
 	Bytes         uint64                 `protobuf:"varint,7,opt,name=bytes" json:"bytes,omitempty"`
 	Damaged       bool                   `protobuf:"varint,8,opt,name=damaged" json:"damaged,omitempty"`
 	Torn          bool                   `protobuf:"varint,9,opt,name=torn" json:"torn,omitempty"`
+	Peeked        bool                   `protobuf:"varint,10,opt,name=peeked" json:"peeked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Promise) Reset() {
 	*x = Promise{}
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3144,7 +3254,7 @@ func (x *Promise) String() string {
 func (*Promise) ProtoMessage() {}
 
 func (x *Promise) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3157,7 +3267,7 @@ func (x *Promise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promise.ProtoReflect.Descriptor instead.
 func (*Promise) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{37}
+	return file_rpc_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Promise) GetLife() uint64 {
@@ -3223,6 +3333,13 @@ func (x *Promise) GetTorn() bool {
 	return false
 }
 
+func (x *Promise) GetPeeked() bool {
+	if x != nil {
+		return x.Peeked
+	}
+	return false
+}
+
 type Refuse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Promised      uint64                 `protobuf:"varint,1,opt,name=promised" json:"promised,omitempty"`
@@ -3233,7 +3350,7 @@ type Refuse struct {
 
 func (x *Refuse) Reset() {
 	*x = Refuse{}
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3245,7 +3362,7 @@ func (x *Refuse) String() string {
 func (*Refuse) ProtoMessage() {}
 
 func (x *Refuse) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3258,7 +3375,7 @@ func (x *Refuse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refuse.ProtoReflect.Descriptor instead.
 func (*Refuse) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{38}
+	return file_rpc_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Refuse) GetPromised() uint64 {
@@ -3285,7 +3402,7 @@ type Fetch struct {
 
 func (x *Fetch) Reset() {
 	*x = Fetch{}
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3414,7 @@ func (x *Fetch) String() string {
 func (*Fetch) ProtoMessage() {}
 
 func (x *Fetch) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3427,7 @@ func (x *Fetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetch.ProtoReflect.Descriptor instead.
 func (*Fetch) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{39}
+	return file_rpc_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Fetch) GetAccepted() uint64 {
@@ -3340,7 +3457,7 @@ type Fetched struct {
 
 func (x *Fetched) Reset() {
 	*x = Fetched{}
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3352,7 +3469,7 @@ func (x *Fetched) String() string {
 func (*Fetched) ProtoMessage() {}
 
 func (x *Fetched) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3365,7 +3482,7 @@ func (x *Fetched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetched.ProtoReflect.Descriptor instead.
 func (*Fetched) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{40}
+	return file_rpc_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Fetched) GetAccepted() uint64 {
@@ -3416,7 +3533,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3428,7 +3545,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3441,7 +3558,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{41}
+	return file_rpc_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Sync) GetBirth() uint64 {
@@ -3489,7 +3606,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3501,7 +3618,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3514,7 +3631,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{42}
+	return file_rpc_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Append) GetFirst() uint64 {
@@ -3541,7 +3658,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3670,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3683,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{43}
+	return file_rpc_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Ack) GetLife() uint64 {
@@ -3594,7 +3711,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3723,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3736,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{44}
+	return file_rpc_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Behind) GetLife() uint64 {
@@ -3652,7 +3769,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3664,7 +3781,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3677,7 +3794,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{45}
+	return file_rpc_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Check) GetRound() uint64 {
@@ -3697,7 +3814,7 @@ type Checked struct {
 
 func (x *Checked) Reset() {
 	*x = Checked{}
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3709,7 +3826,7 @@ func (x *Checked) String() string {
 func (*Checked) ProtoMessage() {}
 
 func (x *Checked) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3722,7 +3839,7 @@ func (x *Checked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checked.ProtoReflect.Descriptor instead.
 func (*Checked) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{46}
+	return file_rpc_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Checked) GetLife() uint64 {
@@ -3739,6 +3856,86 @@ func (x *Checked) GetRound() uint64 {
 	return 0
 }
 
+type Forget struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Turn          uint64                 `protobuf:"varint,1,opt,name=turn" json:"turn,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forget) Reset() {
+	*x = Forget{}
+	mi := &file_rpc_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forget) ProtoMessage() {}
+
+func (x *Forget) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forget.ProtoReflect.Descriptor instead.
+func (*Forget) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Forget) GetTurn() uint64 {
+	if x != nil {
+		return x.Turn
+	}
+	return 0
+}
+
+type Forgot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Forgot) Reset() {
+	*x = Forgot{}
+	mi := &file_rpc_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forgot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forgot) ProtoMessage() {}
+
+func (x *Forgot) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forgot.ProtoReflect.Descriptor instead.
+func (*Forgot) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{49}
+}
+
 type Transfer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Accepted      uint64                 `protobuf:"varint,1,opt,name=accepted" json:"accepted,omitempty"`
@@ -3752,7 +3949,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3764,7 +3961,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3974,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{47}
+	return file_rpc_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Transfer) GetAccepted() uint64 {
@@ -3826,7 +4023,7 @@ type Adopt struct {
 
 func (x *Adopt) Reset() {
 	*x = Adopt{}
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3838,7 +4035,7 @@ func (x *Adopt) String() string {
 func (*Adopt) ProtoMessage() {}
 
 func (x *Adopt) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3851,7 +4048,7 @@ func (x *Adopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopt.ProtoReflect.Descriptor instead.
 func (*Adopt) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{48}
+	return file_rpc_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Adopt) GetRing() uint64 {
@@ -3878,7 +4075,7 @@ type Adopted struct {
 
 func (x *Adopted) Reset() {
 	*x = Adopted{}
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +4087,7 @@ func (x *Adopted) String() string {
 func (*Adopted) ProtoMessage() {}
 
 func (x *Adopted) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +4100,7 @@ func (x *Adopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopted.ProtoReflect.Descriptor instead.
 func (*Adopted) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{49}
+	return file_rpc_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Adopted) GetRing() uint64 {
@@ -3935,7 +4132,7 @@ type Pull struct {
 
 func (x *Pull) Reset() {
 	*x = Pull{}
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4144,7 @@ func (x *Pull) String() string {
 func (*Pull) ProtoMessage() {}
 
 func (x *Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4157,7 @@ func (x *Pull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pull.ProtoReflect.Descriptor instead.
 func (*Pull) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{50}
+	return file_rpc_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Pull) GetRing() uint64 {
@@ -4018,7 +4215,7 @@ type Pulled struct {
 
 func (x *Pulled) Reset() {
 	*x = Pulled{}
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4030,7 +4227,7 @@ func (x *Pulled) String() string {
 func (*Pulled) ProtoMessage() {}
 
 func (x *Pulled) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4043,7 +4240,7 @@ func (x *Pulled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pulled.ProtoReflect.Descriptor instead.
 func (*Pulled) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{51}
+	return file_rpc_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Pulled) GetRing() uint64 {
@@ -4086,13 +4283,14 @@ type Contact struct {
 	Hears         bool                   `protobuf:"varint,1,opt,name=hears" json:"hears,omitempty"`    // the sender gets the receiver's heartbeats
 	Reaches       []string               `protobuf:"bytes,2,rep,name=reaches" json:"reaches,omitempty"` // other nodes that the sender reaches
 	Kinds         []string               `protobuf:"bytes,3,rep,name=kinds" json:"kinds,omitempty"`     // of rooms that its program has; none if it does not send them
+	Tidy          uint64                 `protobuf:"varint,10,opt,name=tidy" json:"tidy,omitempty"`     // version of the ring under which it has no replicas but its own; 0 for none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4104,7 +4302,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4117,7 +4315,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{52}
+	return file_rpc_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Contact) GetHears() bool {
@@ -4141,6 +4339,13 @@ func (x *Contact) GetKinds() []string {
 	return nil
 }
 
+func (x *Contact) GetTidy() uint64 {
+	if x != nil {
+		return x.Tidy
+	}
+	return 0
+}
+
 type RoomKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind" json:"kind,omitempty"`
@@ -4151,7 +4356,7 @@ type RoomKey struct {
 
 func (x *RoomKey) Reset() {
 	*x = RoomKey{}
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4368,7 @@ func (x *RoomKey) String() string {
 func (*RoomKey) ProtoMessage() {}
 
 func (x *RoomKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4381,7 @@ func (x *RoomKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomKey.ProtoReflect.Descriptor instead.
 func (*RoomKey) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{53}
+	return file_rpc_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RoomKey) GetKind() string {
@@ -4203,7 +4408,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4215,7 +4420,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4228,7 +4433,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{54}
+	return file_rpc_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Position) GetEpoch() uint64 {
@@ -4255,7 +4460,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4472,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4485,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{55}
+	return file_rpc_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Span) GetEpoch() uint64 {
@@ -4310,7 +4515,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4527,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4540,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{56}
+	return file_rpc_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Subscriber) GetId() uint64 {
@@ -4386,7 +4591,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4398,7 +4603,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4411,7 +4616,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{57}
+	return file_rpc_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Record) GetEpoch() uint64 {
@@ -4454,13 +4659,14 @@ type Turn struct {
 	Records       []*Record              `protobuf:"bytes,1,rep,name=records" json:"records,omitempty"`
 	Key           *KeyEntry              `protobuf:"bytes,2,opt,name=key" json:"key,omitempty"`
 	Change        *StorageChange         `protobuf:"bytes,3,opt,name=change" json:"change,omitempty"`
+	Erase         *Erase                 `protobuf:"bytes,4,opt,name=erase" json:"erase,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Turn) Reset() {
 	*x = Turn{}
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4472,7 +4678,7 @@ func (x *Turn) String() string {
 func (*Turn) ProtoMessage() {}
 
 func (x *Turn) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4691,7 @@ func (x *Turn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turn.ProtoReflect.Descriptor instead.
 func (*Turn) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{58}
+	return file_rpc_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Turn) GetRecords() []*Record {
@@ -4509,6 +4715,13 @@ func (x *Turn) GetChange() *StorageChange {
 	return nil
 }
 
+func (x *Turn) GetErase() *Erase {
+	if x != nil {
+		return x.Erase
+	}
+	return nil
+}
+
 type KeyEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Slot          uint32                 `protobuf:"varint,1,opt,name=slot" json:"slot,omitempty"`
@@ -4525,7 +4738,7 @@ type KeyEntry struct {
 
 func (x *KeyEntry) Reset() {
 	*x = KeyEntry{}
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4537,7 +4750,7 @@ func (x *KeyEntry) String() string {
 func (*KeyEntry) ProtoMessage() {}
 
 func (x *KeyEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4550,7 +4763,7 @@ func (x *KeyEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyEntry.ProtoReflect.Descriptor instead.
 func (*KeyEntry) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{59}
+	return file_rpc_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KeyEntry) GetSlot() uint32 {
@@ -4621,7 +4834,7 @@ type StorageChange struct {
 
 func (x *StorageChange) Reset() {
 	*x = StorageChange{}
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4633,7 +4846,7 @@ func (x *StorageChange) String() string {
 func (*StorageChange) ProtoMessage() {}
 
 func (x *StorageChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4646,7 +4859,7 @@ func (x *StorageChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageChange.ProtoReflect.Descriptor instead.
 func (*StorageChange) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{60}
+	return file_rpc_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *StorageChange) GetClear() bool {
@@ -4687,7 +4900,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4699,7 +4912,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4712,7 +4925,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{61}
+	return file_rpc_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Item) GetKey() string {
@@ -4739,7 +4952,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +4964,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +4977,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{62}
+	return file_rpc_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Alarm) GetAt() int64 {
@@ -4799,7 +5012,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +5024,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +5037,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{63}
+	return file_rpc_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Snapshot) GetTurn() uint64 {
@@ -4906,7 +5119,7 @@ type Items struct {
 
 func (x *Items) Reset() {
 	*x = Items{}
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4918,7 +5131,7 @@ func (x *Items) String() string {
 func (*Items) ProtoMessage() {}
 
 func (x *Items) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4931,7 +5144,7 @@ func (x *Items) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Items.ProtoReflect.Descriptor instead.
 func (*Items) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{64}
+	return file_rpc_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Items) GetItems() []*Item {
@@ -4946,7 +5159,7 @@ var File_rpc_proto protoreflect.FileDescriptor
 const file_rpc_proto_rawDesc = "" +
 	"\n" +
 	"\trpc.proto\x12\n" +
-	"parlor.rpc\"\x84\x04\n" +
+	"parlor.rpc\"\xb6\x04\n" +
 	"\aRequest\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12/\n" +
 	"\apublish\x18\x02 \x01(\v2\x13.parlor.rpc.PublishH\x00R\apublish\x12&\n" +
@@ -4960,7 +5173,8 @@ const file_rpc_proto_rawDesc = "" +
 	"disconnect\x12*\n" +
 	"\x04find\x18\t \x01(\v2\x14.parlor.rpc.FindRoomH\x00R\x04find\x12)\n" +
 	"\x05admit\x18\n" +
-	" \x01(\v2\x11.parlor.rpc.AdmitH\x00R\x05admitB\x06\n" +
+	" \x01(\v2\x11.parlor.rpc.AdmitH\x00R\x05admit\x120\n" +
+	"\x06delete\x18\x14 \x01(\v2\x16.parlor.rpc.DeleteRoomH\x00R\x06deleteB\x06\n" +
 	"\x04kind\"\xdb\x03\n" +
 	"\x06Answer\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.parlor.rpc.CodeR\x04code\x12-\n" +
@@ -5029,7 +5243,10 @@ const file_rpc_proto_rawDesc = "" +
 	"subscriber\x12\x14\n" +
 	"\x05retry\x18\x02 \x01(\fR\x05retry\"\f\n" +
 	"\n" +
-	"CreateRoom\".\n" +
+	"CreateRoom\"\"\n" +
+	"\n" +
+	"DeleteRoom\x12\x14\n" +
+	"\x05retry\x18\x01 \x01(\fR\x05retry\".\n" +
 	"\bFindRoom\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"4\n" +
@@ -5095,10 +5312,11 @@ const file_rpc_proto_rawDesc = "" +
 	"\ahistory\x18\x04 \x03(\v2\x12.parlor.rpc.RecordR\ahistory\x12\x16\n" +
 	"\x06number\x18\x05 \x01(\x04R\x06number\"8\n" +
 	"\bMessages\x12,\n" +
-	"\arecords\x18\x01 \x03(\v2\x12.parlor.rpc.RecordR\arecords\"5\n" +
+	"\arecords\x18\x01 \x03(\v2\x12.parlor.rpc.RecordR\arecords\"I\n" +
 	"\x05Erase\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"]\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x12\n" +
+	"\x04keys\x18\x03 \x01(\bR\x04keys\"]\n" +
 	"\tTransient\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12&\n" +
@@ -5135,7 +5353,7 @@ const file_rpc_proto_rawDesc = "" +
 	"\aadopted\x18\x03 \x01(\v2\x13.parlor.rpc.AdoptedH\x00R\aadopted\x12&\n" +
 	"\x04pull\x18\x04 \x01(\v2\x10.parlor.rpc.PullH\x00R\x04pull\x12,\n" +
 	"\x06pulled\x18\x05 \x01(\v2\x12.parlor.rpc.PulledH\x00R\x06pulledB\x06\n" +
-	"\x04kind\"\x8d\x05\n" +
+	"\x04kind\"\xe9\x05\n" +
 	"\tReplicate\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12*\n" +
 	"\x06ballot\x18\x02 \x01(\v2\x12.parlor.rpc.BallotR\x06ballot\x12/\n" +
@@ -5151,15 +5369,18 @@ const file_rpc_proto_rawDesc = "" +
 	"\x06behind\x18\v \x01(\v2\x12.parlor.rpc.BehindH\x00R\x06behind\x12)\n" +
 	"\x05check\x18\f \x01(\v2\x11.parlor.rpc.CheckH\x00R\x05check\x12/\n" +
 	"\achecked\x18\r \x01(\v2\x13.parlor.rpc.CheckedH\x00R\achecked\x122\n" +
-	"\btransfer\x18\x0e \x01(\v2\x14.parlor.rpc.TransferH\x00R\btransferB\x06\n" +
+	"\btransfer\x18\x0e \x01(\v2\x14.parlor.rpc.TransferH\x00R\btransfer\x12,\n" +
+	"\x06forget\x18\x0f \x01(\v2\x12.parlor.rpc.ForgetH\x00R\x06forget\x12,\n" +
+	"\x06forgot\x18\x10 \x01(\v2\x12.parlor.rpc.ForgotH\x00R\x06forgotB\x06\n" +
 	"\x04kind\"i\n" +
 	"\x06Ballot\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06holder\x18\x02 \x01(\x04R\x06holder\x12\x12\n" +
 	"\x04ring\x18\x03 \x01(\x04R\x04ring\x12\x1d\n" +
 	"\n" +
-	"start_ring\x18\x04 \x01(\x04R\tstartRing\"\t\n" +
-	"\aPrepare\"\xf6\x01\n" +
+	"start_ring\x18\x04 \x01(\x04R\tstartRing\"\x1d\n" +
+	"\aPrepare\x12\x12\n" +
+	"\x04peek\x18\x01 \x01(\bR\x04peek\"\x8e\x02\n" +
 	"\aPromise\x12\x12\n" +
 	"\x04life\x18\x01 \x01(\x04R\x04life\x12\x1a\n" +
 	"\baccepted\x18\x02 \x01(\x04R\baccepted\x12#\n" +
@@ -5169,7 +5390,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\x04last\x18\x06 \x01(\v2\x14.parlor.rpc.PositionR\x04last\x12\x14\n" +
 	"\x05bytes\x18\a \x01(\x04R\x05bytes\x12\x18\n" +
 	"\adamaged\x18\b \x01(\bR\adamaged\x12\x12\n" +
-	"\x04torn\x18\t \x01(\bR\x04torn\"8\n" +
+	"\x04torn\x18\t \x01(\bR\x04torn\x12\x16\n" +
+	"\x06peeked\x18\n" +
+	" \x01(\bR\x06peeked\"8\n" +
 	"\x06Refuse\x12\x1a\n" +
 	"\bpromised\x18\x01 \x01(\x04R\bpromised\x12\x12\n" +
 	"\x04ring\x18\x02 \x01(\x04R\x04ring\"9\n" +
@@ -5202,7 +5425,10 @@ const file_rpc_proto_rawDesc = "" +
 	"\x05round\x18\x01 \x01(\x04R\x05round\"3\n" +
 	"\aChecked\x12\x12\n" +
 	"\x04life\x18\x01 \x01(\x04R\x04life\x12\x14\n" +
-	"\x05round\x18\x02 \x01(\x04R\x05round\"\xab\x01\n" +
+	"\x05round\x18\x02 \x01(\x04R\x05round\"\x1c\n" +
+	"\x06Forget\x12\x12\n" +
+	"\x04turn\x18\x01 \x01(\x04R\x04turn\"\b\n" +
+	"\x06Forgot\"\xab\x01\n" +
 	"\bTransfer\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\x04R\baccepted\x12#\n" +
 	"\raccepted_ring\x18\x02 \x01(\x04R\facceptedRing\x12\x14\n" +
@@ -5227,11 +5453,13 @@ const file_rpc_proto_rawDesc = "" +
 	"\breplicas\x18\x02 \x03(\v2\x15.parlor.rpc.ReplicateR\breplicas\x12)\n" +
 	"\x05after\x18\x03 \x01(\v2\x13.parlor.rpc.RoomKeyR\x05after\x12'\n" +
 	"\x04next\x18\x04 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04next\x12\x16\n" +
-	"\x06number\x18\x05 \x01(\x04R\x06number\"O\n" +
+	"\x06number\x18\x05 \x01(\x04R\x06number\"c\n" +
 	"\aContact\x12\x14\n" +
 	"\x05hears\x18\x01 \x01(\bR\x05hears\x12\x18\n" +
 	"\areaches\x18\x02 \x03(\tR\areaches\x12\x14\n" +
-	"\x05kinds\x18\x03 \x03(\tR\x05kinds\"1\n" +
+	"\x05kinds\x18\x03 \x03(\tR\x05kinds\x12\x12\n" +
+	"\x04tidy\x18\n" +
+	" \x01(\x04R\x04tidy\"1\n" +
 	"\aRoomKey\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"2\n" +
@@ -5253,11 +5481,12 @@ const file_rpc_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04time\x18\x03 \x01(\x12R\x04time\x12\x14\n" +
 	"\x05event\x18\x04 \x01(\tR\x05event\x12\x12\n" +
-	"\x04data\x18\x05 \x01(\fR\x04data\"\x8f\x01\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\"\xb8\x01\n" +
 	"\x04Turn\x12,\n" +
 	"\arecords\x18\x01 \x03(\v2\x12.parlor.rpc.RecordR\arecords\x12&\n" +
 	"\x03key\x18\x02 \x01(\v2\x14.parlor.rpc.KeyEntryR\x03key\x121\n" +
-	"\x06change\x18\x03 \x01(\v2\x19.parlor.rpc.StorageChangeR\x06change\"\xae\x01\n" +
+	"\x06change\x18\x03 \x01(\v2\x19.parlor.rpc.StorageChangeR\x06change\x12'\n" +
+	"\x05erase\x18\x04 \x01(\v2\x11.parlor.rpc.EraseR\x05erase\"\xae\x01\n" +
 	"\bKeyEntry\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -5326,7 +5555,7 @@ func file_rpc_proto_rawDescGZIP() []byte {
 }
 
 var file_rpc_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
+var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_rpc_proto_goTypes = []any{
 	(Code)(0),               // 0: parlor.rpc.Code
 	(Presence_Change)(0),    // 1: parlor.rpc.Presence.Change
@@ -5340,161 +5569,168 @@ var file_rpc_proto_goTypes = []any{
 	(*Field)(nil),           // 9: parlor.rpc.Field
 	(*Admit)(nil),           // 10: parlor.rpc.Admit
 	(*CreateRoom)(nil),      // 11: parlor.rpc.CreateRoom
-	(*FindRoom)(nil),        // 12: parlor.rpc.FindRoom
-	(*FoundRoom)(nil),       // 13: parlor.rpc.FoundRoom
-	(*DescribeRoom)(nil),    // 14: parlor.rpc.DescribeRoom
-	(*Description)(nil),     // 15: parlor.rpc.Description
-	(*ReadHistory)(nil),     // 16: parlor.rpc.ReadHistory
-	(*History)(nil),         // 17: parlor.rpc.History
-	(*ListSubscribers)(nil), // 18: parlor.rpc.ListSubscribers
-	(*Subscribers)(nil),     // 19: parlor.rpc.Subscribers
-	(*Disconnect)(nil),      // 20: parlor.rpc.Disconnect
-	(*Disconnected)(nil),    // 21: parlor.rpc.Disconnected
-	(*FromHub)(nil),         // 22: parlor.rpc.FromHub
-	(*Attach)(nil),          // 23: parlor.rpc.Attach
-	(*Detach)(nil),          // 24: parlor.rpc.Detach
-	(*StreamChanges)(nil),   // 25: parlor.rpc.StreamChanges
-	(*FromOwner)(nil),       // 26: parlor.rpc.FromOwner
-	(*Attached)(nil),        // 27: parlor.rpc.Attached
-	(*Messages)(nil),        // 28: parlor.rpc.Messages
-	(*Erase)(nil),           // 29: parlor.rpc.Erase
-	(*Transient)(nil),       // 30: parlor.rpc.Transient
-	(*CloseStreams)(nil),    // 31: parlor.rpc.CloseStreams
-	(*Recipients)(nil),      // 32: parlor.rpc.Recipients
-	(*Presence)(nil),        // 33: parlor.rpc.Presence
-	(*Lost)(nil),            // 34: parlor.rpc.Lost
-	(*ToReplica)(nil),       // 35: parlor.rpc.ToReplica
-	(*Replicate)(nil),       // 36: parlor.rpc.Replicate
-	(*Ballot)(nil),          // 37: parlor.rpc.Ballot
-	(*Prepare)(nil),         // 38: parlor.rpc.Prepare
-	(*Promise)(nil),         // 39: parlor.rpc.Promise
-	(*Refuse)(nil),          // 40: parlor.rpc.Refuse
-	(*Fetch)(nil),           // 41: parlor.rpc.Fetch
-	(*Fetched)(nil),         // 42: parlor.rpc.Fetched
-	(*Sync)(nil),            // 43: parlor.rpc.Sync
-	(*Append)(nil),          // 44: parlor.rpc.Append
-	(*Ack)(nil),             // 45: parlor.rpc.Ack
-	(*Behind)(nil),          // 46: parlor.rpc.Behind
-	(*Check)(nil),           // 47: parlor.rpc.Check
-	(*Checked)(nil),         // 48: parlor.rpc.Checked
-	(*Transfer)(nil),        // 49: parlor.rpc.Transfer
-	(*Adopt)(nil),           // 50: parlor.rpc.Adopt
-	(*Adopted)(nil),         // 51: parlor.rpc.Adopted
-	(*Pull)(nil),            // 52: parlor.rpc.Pull
-	(*Pulled)(nil),          // 53: parlor.rpc.Pulled
-	(*Contact)(nil),         // 54: parlor.rpc.Contact
-	(*RoomKey)(nil),         // 55: parlor.rpc.RoomKey
-	(*Position)(nil),        // 56: parlor.rpc.Position
-	(*Span)(nil),            // 57: parlor.rpc.Span
-	(*Subscriber)(nil),      // 58: parlor.rpc.Subscriber
-	(*Record)(nil),          // 59: parlor.rpc.Record
-	(*Turn)(nil),            // 60: parlor.rpc.Turn
-	(*KeyEntry)(nil),        // 61: parlor.rpc.KeyEntry
-	(*StorageChange)(nil),   // 62: parlor.rpc.StorageChange
-	(*Item)(nil),            // 63: parlor.rpc.Item
-	(*Alarm)(nil),           // 64: parlor.rpc.Alarm
-	(*Snapshot)(nil),        // 65: parlor.rpc.Snapshot
-	(*Items)(nil),           // 66: parlor.rpc.Items
+	(*DeleteRoom)(nil),      // 12: parlor.rpc.DeleteRoom
+	(*FindRoom)(nil),        // 13: parlor.rpc.FindRoom
+	(*FoundRoom)(nil),       // 14: parlor.rpc.FoundRoom
+	(*DescribeRoom)(nil),    // 15: parlor.rpc.DescribeRoom
+	(*Description)(nil),     // 16: parlor.rpc.Description
+	(*ReadHistory)(nil),     // 17: parlor.rpc.ReadHistory
+	(*History)(nil),         // 18: parlor.rpc.History
+	(*ListSubscribers)(nil), // 19: parlor.rpc.ListSubscribers
+	(*Subscribers)(nil),     // 20: parlor.rpc.Subscribers
+	(*Disconnect)(nil),      // 21: parlor.rpc.Disconnect
+	(*Disconnected)(nil),    // 22: parlor.rpc.Disconnected
+	(*FromHub)(nil),         // 23: parlor.rpc.FromHub
+	(*Attach)(nil),          // 24: parlor.rpc.Attach
+	(*Detach)(nil),          // 25: parlor.rpc.Detach
+	(*StreamChanges)(nil),   // 26: parlor.rpc.StreamChanges
+	(*FromOwner)(nil),       // 27: parlor.rpc.FromOwner
+	(*Attached)(nil),        // 28: parlor.rpc.Attached
+	(*Messages)(nil),        // 29: parlor.rpc.Messages
+	(*Erase)(nil),           // 30: parlor.rpc.Erase
+	(*Transient)(nil),       // 31: parlor.rpc.Transient
+	(*CloseStreams)(nil),    // 32: parlor.rpc.CloseStreams
+	(*Recipients)(nil),      // 33: parlor.rpc.Recipients
+	(*Presence)(nil),        // 34: parlor.rpc.Presence
+	(*Lost)(nil),            // 35: parlor.rpc.Lost
+	(*ToReplica)(nil),       // 36: parlor.rpc.ToReplica
+	(*Replicate)(nil),       // 37: parlor.rpc.Replicate
+	(*Ballot)(nil),          // 38: parlor.rpc.Ballot
+	(*Prepare)(nil),         // 39: parlor.rpc.Prepare
+	(*Promise)(nil),         // 40: parlor.rpc.Promise
+	(*Refuse)(nil),          // 41: parlor.rpc.Refuse
+	(*Fetch)(nil),           // 42: parlor.rpc.Fetch
+	(*Fetched)(nil),         // 43: parlor.rpc.Fetched
+	(*Sync)(nil),            // 44: parlor.rpc.Sync
+	(*Append)(nil),          // 45: parlor.rpc.Append
+	(*Ack)(nil),             // 46: parlor.rpc.Ack
+	(*Behind)(nil),          // 47: parlor.rpc.Behind
+	(*Check)(nil),           // 48: parlor.rpc.Check
+	(*Checked)(nil),         // 49: parlor.rpc.Checked
+	(*Forget)(nil),          // 50: parlor.rpc.Forget
+	(*Forgot)(nil),          // 51: parlor.rpc.Forgot
+	(*Transfer)(nil),        // 52: parlor.rpc.Transfer
+	(*Adopt)(nil),           // 53: parlor.rpc.Adopt
+	(*Adopted)(nil),         // 54: parlor.rpc.Adopted
+	(*Pull)(nil),            // 55: parlor.rpc.Pull
+	(*Pulled)(nil),          // 56: parlor.rpc.Pulled
+	(*Contact)(nil),         // 57: parlor.rpc.Contact
+	(*RoomKey)(nil),         // 58: parlor.rpc.RoomKey
+	(*Position)(nil),        // 59: parlor.rpc.Position
+	(*Span)(nil),            // 60: parlor.rpc.Span
+	(*Subscriber)(nil),      // 61: parlor.rpc.Subscriber
+	(*Record)(nil),          // 62: parlor.rpc.Record
+	(*Turn)(nil),            // 63: parlor.rpc.Turn
+	(*KeyEntry)(nil),        // 64: parlor.rpc.KeyEntry
+	(*StorageChange)(nil),   // 65: parlor.rpc.StorageChange
+	(*Item)(nil),            // 66: parlor.rpc.Item
+	(*Alarm)(nil),           // 67: parlor.rpc.Alarm
+	(*Snapshot)(nil),        // 68: parlor.rpc.Snapshot
+	(*Items)(nil),           // 69: parlor.rpc.Items
 }
 var file_rpc_proto_depIdxs = []int32{
-	55, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
+	58, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
 	5,  // 1: parlor.rpc.Request.publish:type_name -> parlor.rpc.Publish
 	7,  // 2: parlor.rpc.Request.call:type_name -> parlor.rpc.Call
 	11, // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
-	14, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
-	16, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
-	18, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
-	20, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
-	12, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
+	15, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
+	17, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
+	19, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
+	21, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
+	13, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
 	10, // 9: parlor.rpc.Request.admit:type_name -> parlor.rpc.Admit
-	0,  // 10: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
-	4,  // 11: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
-	6,  // 12: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
-	8,  // 13: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
-	15, // 14: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
-	17, // 15: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
-	19, // 16: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
-	21, // 17: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
-	13, // 18: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
-	56, // 19: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
-	55, // 20: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
-	9,  // 21: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
-	9,  // 22: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
-	58, // 23: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
-	55, // 24: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
-	59, // 25: parlor.rpc.History.records:type_name -> parlor.rpc.Record
-	58, // 26: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
-	55, // 27: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
-	23, // 28: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
-	24, // 29: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
-	25, // 30: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
-	56, // 31: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
-	58, // 32: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
-	55, // 33: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
-	27, // 34: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
-	28, // 35: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
-	30, // 36: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
-	31, // 37: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
-	33, // 38: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
-	34, // 39: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
-	29, // 40: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
-	57, // 41: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
-	56, // 42: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
-	59, // 43: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
-	59, // 44: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
-	32, // 45: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
-	32, // 46: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
-	1,  // 47: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
-	58, // 48: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
-	36, // 49: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
-	50, // 50: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
-	51, // 51: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
-	52, // 52: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
-	53, // 53: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
-	55, // 54: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
-	37, // 55: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
-	38, // 56: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
-	39, // 57: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
-	40, // 58: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
-	41, // 59: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
-	42, // 60: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
-	43, // 61: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
-	44, // 62: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
-	45, // 63: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
-	46, // 64: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
-	47, // 65: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
-	48, // 66: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
-	49, // 67: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
-	56, // 68: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
-	60, // 69: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
-	65, // 70: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
-	60, // 71: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
-	65, // 72: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
-	60, // 73: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
-	65, // 74: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
-	55, // 75: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
-	55, // 76: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
-	55, // 77: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
-	55, // 78: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
-	36, // 79: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
-	55, // 80: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
-	55, // 81: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
-	59, // 82: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
-	61, // 83: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
-	62, // 84: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
-	63, // 85: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
-	64, // 86: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
-	56, // 87: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
-	57, // 88: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
-	64, // 89: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
-	59, // 90: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
-	61, // 91: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
-	63, // 92: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
-	93, // [93:93] is the sub-list for method output_type
-	93, // [93:93] is the sub-list for method input_type
-	93, // [93:93] is the sub-list for extension type_name
-	93, // [93:93] is the sub-list for extension extendee
-	0,  // [0:93] is the sub-list for field type_name
+	12, // 10: parlor.rpc.Request.delete:type_name -> parlor.rpc.DeleteRoom
+	0,  // 11: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
+	4,  // 12: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
+	6,  // 13: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
+	8,  // 14: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
+	16, // 15: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
+	18, // 16: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
+	20, // 17: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
+	22, // 18: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
+	14, // 19: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
+	59, // 20: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
+	58, // 21: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
+	9,  // 22: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
+	9,  // 23: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
+	61, // 24: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
+	58, // 25: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
+	62, // 26: parlor.rpc.History.records:type_name -> parlor.rpc.Record
+	61, // 27: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
+	58, // 28: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
+	24, // 29: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
+	25, // 30: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
+	26, // 31: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
+	59, // 32: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
+	61, // 33: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
+	58, // 34: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
+	28, // 35: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
+	29, // 36: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
+	31, // 37: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
+	32, // 38: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
+	34, // 39: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
+	35, // 40: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
+	30, // 41: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
+	60, // 42: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
+	59, // 43: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
+	62, // 44: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
+	62, // 45: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
+	33, // 46: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
+	33, // 47: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
+	1,  // 48: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
+	61, // 49: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
+	37, // 50: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
+	53, // 51: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
+	54, // 52: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
+	55, // 53: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
+	56, // 54: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
+	58, // 55: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
+	38, // 56: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
+	39, // 57: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
+	40, // 58: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
+	41, // 59: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
+	42, // 60: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
+	43, // 61: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
+	44, // 62: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
+	45, // 63: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
+	46, // 64: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
+	47, // 65: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
+	48, // 66: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
+	49, // 67: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
+	52, // 68: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
+	50, // 69: parlor.rpc.Replicate.forget:type_name -> parlor.rpc.Forget
+	51, // 70: parlor.rpc.Replicate.forgot:type_name -> parlor.rpc.Forgot
+	59, // 71: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
+	63, // 72: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
+	68, // 73: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
+	63, // 74: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
+	68, // 75: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
+	63, // 76: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
+	68, // 77: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
+	58, // 78: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
+	58, // 79: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
+	58, // 80: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
+	58, // 81: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
+	37, // 82: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
+	58, // 83: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
+	58, // 84: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
+	62, // 85: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
+	64, // 86: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
+	65, // 87: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
+	30, // 88: parlor.rpc.Turn.erase:type_name -> parlor.rpc.Erase
+	66, // 89: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
+	67, // 90: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
+	59, // 91: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
+	60, // 92: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
+	67, // 93: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
+	62, // 94: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
+	64, // 95: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
+	66, // 96: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
+	97, // [97:97] is the sub-list for method output_type
+	97, // [97:97] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_rpc_proto_init() }
@@ -5512,6 +5748,7 @@ func file_rpc_proto_init() {
 		(*Request_Disconnect)(nil),
 		(*Request_Find)(nil),
 		(*Request_Admit)(nil),
+		(*Request_Delete)(nil),
 	}
 	file_rpc_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Receipt)(nil),
@@ -5522,12 +5759,12 @@ func file_rpc_proto_init() {
 		(*Answer_Disconnected)(nil),
 		(*Answer_Found)(nil),
 	}
-	file_rpc_proto_msgTypes[20].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[21].OneofWrappers = []any{
 		(*FromHub_Attach)(nil),
 		(*FromHub_Detach)(nil),
 		(*FromHub_Streams)(nil),
 	}
-	file_rpc_proto_msgTypes[24].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[25].OneofWrappers = []any{
 		(*FromOwner_Attached)(nil),
 		(*FromOwner_Messages)(nil),
 		(*FromOwner_Transient)(nil),
@@ -5536,14 +5773,14 @@ func file_rpc_proto_init() {
 		(*FromOwner_Lost)(nil),
 		(*FromOwner_Erase)(nil),
 	}
-	file_rpc_proto_msgTypes[33].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[34].OneofWrappers = []any{
 		(*ToReplica_Replicate)(nil),
 		(*ToReplica_Adopt)(nil),
 		(*ToReplica_Adopted)(nil),
 		(*ToReplica_Pull)(nil),
 		(*ToReplica_Pulled)(nil),
 	}
-	file_rpc_proto_msgTypes[34].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[35].OneofWrappers = []any{
 		(*Replicate_Prepare)(nil),
 		(*Replicate_Promise)(nil),
 		(*Replicate_Refuse)(nil),
@@ -5556,6 +5793,8 @@ func file_rpc_proto_init() {
 		(*Replicate_Check)(nil),
 		(*Replicate_Checked)(nil),
 		(*Replicate_Transfer)(nil),
+		(*Replicate_Forget)(nil),
+		(*Replicate_Forgot)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5563,7 +5802,7 @@ func file_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rpc_proto_rawDesc), len(file_rpc_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   65,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
