@@ -22,6 +22,7 @@ func (s *Store) Commit(writes []persistence.Write) error {
 		return err
 	}
 	defer s.gate.leave()
+	s.backlog.wait()
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	plan := s.gate.begin(writes)
@@ -207,6 +208,7 @@ func (b *batch) putTurn(i int, w *persistence.Write, p *roomPlan) {
 		b.putKeyEntry(w.Room, w.Turn.Key)
 	}
 	if w.Turn.Change != nil && i >= p.clear {
+		b.noteDeletes(w)
 		b.changeItems(w.Room, w.Turn.Change)
 	}
 	if w.Head.Turn == 1 {
@@ -314,6 +316,7 @@ func (b *batch) setAlarm(room persistence.RoomKey, at int64) {
 
 // deleteRoom removes everything that the room has.
 func (b *batch) deleteRoom(room persistence.RoomKey) {
+	b.noteRemoved(part{}, roomBytes)
 	b.deleteParts(room)
 	b.key = appendRoom(b.key[:0], prefixFence, room)
 	b.delete(b.key)
@@ -351,6 +354,7 @@ func (b *batch) deleteItems(room persistence.RoomKey) {
 	switch old := b.readOld(room); {
 	case old.items > maxDeletedItems || old.bytes > maxDeletedBytes:
 		b.deleteRange(partBounds(prefixItem, room))
+		b.noteRemoved(part{prefixItem, room}, old.itemBytes())
 	case old.items > 0:
 		b.deletePart(prefixItem, room)
 	}
@@ -359,7 +363,11 @@ func (b *batch) deleteItems(room persistence.RoomKey) {
 // deletePart deletes all keys of the room that have the prefix, one by one.
 func (b *batch) deletePart(prefix byte, room persistence.RoomKey) {
 	lower, upper := partBounds(prefix, room)
-	switch err := asCorrupt(b.deleteKeys(lower, upper)); {
+	bytes, err := b.deleteKeys(lower, upper)
+	if bytes > 0 || err != nil {
+		b.noteRemoved(part{prefix, room}, bytes)
+	}
+	switch err := asCorrupt(err); {
 	case errors.Is(err, persistence.ErrCorrupt):
 		// Damaged keys must be deleted, too, without reading them. The iterator can't be used any
 		// more.
@@ -370,16 +378,19 @@ func (b *batch) deletePart(prefix byte, room persistence.RoomKey) {
 	}
 }
 
-func (b *batch) deleteKeys(lower, upper []byte) (err error) {
+// deleteKeys deletes the keys from lower up to upper, and returns their size with the values.
+func (b *batch) deleteKeys(lower, upper []byte) (bytes int64, err error) {
 	if b.it != nil {
 		b.it.SetBounds(lower, upper)
 	} else if b.it, err = b.store.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper}); err != nil {
-		return err
+		return 0, err
 	}
 	for valid := b.it.First(); valid; valid = b.it.Next() {
+		value := b.it.LazyValue()
+		bytes += int64(len(b.it.Key()) + value.Len())
 		b.delete(b.it.Key())
 	}
-	return b.it.Error()
+	return bytes, b.it.Error()
 }
 
 func (b *batch) closeIterator() error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"time"
 
@@ -52,7 +53,8 @@ type Config struct {
 	// Now returns the current time, which becomes the epoch of a new life. Nil: time.Now.
 	Now func() time.Time
 
-	draft *draftConfig // nil except for a Draft
+	draft      *draftConfig  // nil except for a Draft
+	sweepDelay time.Duration // zero except in tests
 }
 
 const (
@@ -81,6 +83,7 @@ func (c Config) withDefaults() Config {
 	c.History = cmp.Or(c.History, persistence.DefaultHistory)
 	c.CacheBytes = cmp.Or(c.CacheBytes, defaultCacheBytes)
 	c.MemTableBytes = cmp.Or(c.MemTableBytes, defaultMemTableBytes)
+	c.sweepDelay = cmp.Or(c.sweepDelay, sweepDelay)
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "pebblestore")
 	if c.Fatal == nil {
 		// The store has logged the error before it calls Fatal.
@@ -119,8 +122,10 @@ func (c Config) options(lock *pebble.Lock, fatal func(error), d *disk) *pebble.O
 		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
 		EventListener:               eventListener(d),
 		FormatMajorVersion:          pebbleFormat,
+		L0StopWritesThreshold:       math.MaxInt32, // see backlog
 		Lock:                        lock,
 		Logger:                      pebbleLogger{log: c.Logger, fatal: fatal},
+		MaxManifestFileSize:         1, // see replaceManifest
 		MaxOpenFiles:                maxOpenFiles,
 		MemTableSize:                uint64(c.MemTableBytes),
 		MemTableStopWritesThreshold: 4,
@@ -129,7 +134,7 @@ func (c Config) options(lock *pebble.Lock, fatal func(error), d *disk) *pebble.O
 	if c.FS == vfs.Default {
 		o.WithFSDefaults() // reports a slow disk
 	}
-	o.FS = &logFS{FS: o.FS, fatal: fatal, pause: d.pause}
+	o.FS = &files{FS: o.FS, fatal: fatal, disk: d}
 	o.TargetFileSizes[0] = tableBytes
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)

@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
+	"path/filepath"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 const (
@@ -21,6 +22,10 @@ const (
 	// retryPause is how long the store waits after a table could not be written. Pebble itself
 	// would try again immediately and without end.
 	retryPause = time.Second
+	// maxMergePause is the longest pause between two compactions that fail.
+	maxMergePause = 30 * time.Second
+	// damagePause slows down compactions that meet the damage before they write anything.
+	damagePause = 50 * time.Millisecond
 )
 
 // DiskTrouble says why a store can't write at present, and for how long. The zero DiskTrouble means
@@ -29,25 +34,57 @@ type DiskTrouble struct {
 	Why string // a few words, such as "a write to the disk hangs"
 	For time.Duration
 	Err error // last error of the disk; nil if the disk doesn't answer
+	// Backlog is true if the disk answers, but commits wait for compactions. A restart does not help.
+	Backlog bool
 }
 
 // disk finds out from Pebble's events whether the disk works. It may be used from any goroutine.
 type disk struct {
-	// Static after newDisk.
+	// Static before Pebble is opened.
 	log     *slog.Logger
 	metrics *storeMetrics
 	stopped chan struct{} // closed when the store closes
+	// These are called after a flush or a compaction, and after the damaged tables have changed.
+	tablesChanged, damageChanged func()
+
+	manifest  atomic.Uint64 // number of the current one
+	manifests atomic.Uint64 // how many were begun
 
 	mu sync.Mutex
 	// Guarded by mu.
-	hungAt time.Time // when Pebble last reported that a write hangs
-	hung   time.Duration
-	failed time.Time // when writing tables began to fail; zero if the last table was written
-	err    error     // error of the last table that could not be written
+	hungAt  time.Time // when Pebble last reported that a write hangs
+	hung    time.Duration
+	full    streak    // of tables for which there was no space
+	failing streak    // of flushes and compactions that failed for another reason
+	stalled time.Time // since when writes wait for a flush; zero if they don't
+	behind  time.Time // since when commits wait for compactions; zero if they don't
+	damaged []string  // names of tables
+}
+
+// streak is a series of failures. It is zero after a success.
+type streak struct {
+	since  time.Time
+	err    error // the last one
+	logged time.Time
+	paused bool // a table has waited since the last one
+	slowed bool // a read has waited since the last one
+}
+
+// add adds a failure, and reports whether it is time to log one.
+func (s *streak) add(err error) bool {
+	now := time.Now()
+	if s.err, s.paused, s.slowed = err, false, false; s.since.IsZero() {
+		s.since = now
+	}
+	if now.Sub(s.logged) < time.Minute {
+		return false
+	}
+	s.logged = now
+	return true
 }
 
 func newDisk(log *slog.Logger, m *storeMetrics) *disk {
-	return &disk{log: log, metrics: m, stopped: make(chan struct{})}
+	return &disk{log: log, metrics: m, stopped: make(chan struct{}), tablesChanged: func() {}, damageChanged: func() {}}
 }
 
 // trouble returns why the store can't write at present.
@@ -55,11 +92,15 @@ func (d *disk) trouble() DiskTrouble {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	if since := now.Sub(d.hungAt); !d.hungAt.IsZero() && since < hangReportTTL {
+	switch since := now.Sub(d.hungAt); {
+	case !d.hungAt.IsZero() && since < hangReportTTL:
 		return DiskTrouble{Why: "a write to the disk hangs", For: d.hung + since}
-	}
-	if !d.failed.IsZero() {
-		return DiskTrouble{Why: "the disk takes no more data", For: now.Sub(d.failed), Err: d.err}
+	case d.full.err != nil:
+		return DiskTrouble{Why: "the disk takes no more data", For: now.Sub(d.full.since), Err: d.full.err}
+	case !d.stalled.IsZero():
+		return DiskTrouble{Why: "writes wait until tables are written", For: now.Sub(d.stalled), Err: d.failing.err}
+	case !d.behind.IsZero():
+		return DiskTrouble{Why: "writes wait until tables are merged", For: now.Sub(d.behind), Err: d.failing.err, Backlog: true}
 	}
 	return DiskTrouble{}
 }
@@ -76,36 +117,117 @@ func (d *disk) onSlow(info pebble.DiskSlowInfo) {
 // trace, which is not logged.
 func (d *disk) onBackgroundError(err error) {
 	d.metrics.backgroundErrors.Inc()
-	if !isFull(err) {
-		d.log.Error("tables can't be written or merged", "err", err.Error())
+	failures, message := &d.failing, "tables can't be written or merged"
+	if isFull(err) {
+		failures, message = &d.full, "the disk takes no more data, and the store waits for it; free some space"
+	}
+	d.mu.Lock()
+	due := failures.add(err)
+	d.mu.Unlock()
+	if due {
+		d.log.Error(message, "err", err.Error())
+	}
+}
+
+// onWritten is called after a flush or a compaction has succeeded. It ends the failures.
+func (d *disk) onWritten(failures *streak) {
+	d.mu.Lock()
+	*failures = streak{}
+	d.mu.Unlock()
+	d.tablesChanged()
+}
+
+// onStall is called when writes begin or cease to wait. since is the field for the cause, and at is
+// zero at the end.
+func (d *disk) onStall(since *time.Time, at time.Time, reason string) {
+	d.mu.Lock()
+	*since = at
+	d.mu.Unlock()
+	if at.IsZero() {
+		d.log.Info("writes continue")
 		return
 	}
-	d.log.Error("the disk takes no more data, and the store waits for it; free some space", "err", err.Error())
+	d.metrics.stalls.Inc()
+	d.log.Warn("writes wait for compaction", "reason", reason)
+}
+
+// onBacklog is called when commits begin or cease to wait for compactions.
+func (d *disk) onBacklog(behind bool, lasted time.Duration) {
+	var at time.Time
+	if behind {
+		at = time.Now().Add(-lasted)
+	}
+	d.onStall(&d.behind, at, "too many new tables")
+}
+
+// onDamage is called each time that a damaged place is read.
+func (d *disk) onDamage(info pebble.DataCorruptionInfo) {
+	d.metrics.damaged.Inc()
+	if d.addDamaged(info.Path, info.Details) {
+		d.damageChanged()
+		return
+	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.err = err; d.failed.IsZero() {
-		d.failed = time.Now()
+	slow := d.failing.err != nil && !d.failing.paused && !d.failing.slowed
+	d.failing.slowed = slow || d.failing.slowed
+	d.mu.Unlock()
+	if slow {
+		time.Sleep(damagePause)
 	}
 }
 
-// onTableWritten is called after a table was written.
-func (d *disk) onTableWritten() {
+// addDamaged notes a damaged table, and reports whether it is a new one.
+func (d *disk) addDamaged(path string, cause error) bool {
+	name := filepath.Base(path)
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.failed, d.err = time.Time{}, nil
+	added := !slices.Contains(d.damaged, name) && len(d.damaged) < maxDamaged
+	if added {
+		d.damaged = append(slices.Clip(d.damaged), name)
+	}
+	d.mu.Unlock()
+	if added {
+		d.log.Error("damaged table", "path", path, "err", cause.Error())
+	}
+	return added
 }
 
-// pause is called before a table is written. If the last table could not be written, it waits for
-// retryPause.
-func (d *disk) pause() {
+// onTableDeleted forgets a damaged table that Pebble no longer needs.
+func (d *disk) onTableDeleted(info pebble.TableDeleteInfo) {
 	d.mu.Lock()
-	failing := !d.failed.IsZero()
+	i := slices.Index(d.damaged, filepath.Base(info.Path))
+	if i >= 0 {
+		d.damaged = slices.Concat(d.damaged[:i], d.damaged[i+1:])
+	}
 	d.mu.Unlock()
-	if !failing {
+	if i >= 0 {
+		d.damageChanged()
+	}
+}
+
+// damagedTables returns the names of the damaged tables. They must not be changed.
+func (d *disk) damagedTables() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.damaged
+}
+
+// pause is called before a table is written. It waits if the last attempt has failed.
+func (d *disk) pause(compaction bool) {
+	var pause time.Duration
+	d.mu.Lock()
+	switch {
+	case d.full.err != nil:
+		pause = retryPause
+	case compaction && d.failing.err != nil && !d.failing.paused:
+		// The longer compactions have been failing, the less likely it is that this one succeeds.
+		pause, d.failing.paused = min(max(time.Since(d.failing.since), retryPause), maxMergePause), true
+	}
+	d.mu.Unlock()
+	if pause == 0 {
 		return
 	}
 	select {
-	case <-time.After(retryPause):
+	case <-time.After(pause):
 	case <-d.stopped:
 	}
 }
@@ -136,65 +258,34 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	l.fatal(fmt.Errorf(format, args...))
 }
 
-// eventListener logs the events that an operator should know about. A damaged table does not end
-// the process, as it would by default, because it affects only some rooms. Load reports the damage
-// for each of them.
+// eventListener passes Pebble's events to d. A damaged table does not end the process, as it would
+// by default, because it affects only some rooms. Load reports the damage for each of them.
 func eventListener(d *disk) *pebble.EventListener {
-	log, m := d.log, d.metrics
 	return &pebble.EventListener{
 		BackgroundError: d.onBackgroundError,
 		FlushEnd: func(info pebble.FlushInfo) {
 			if info.Err == nil {
-				d.onTableWritten()
+				d.onWritten(&d.full)
 			}
 		},
-		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			m.damaged.Inc()
-			log.Error("damaged table", "path", info.Path, "err", info.Details)
+		CompactionEnd: func(info pebble.CompactionInfo) {
+			if info.Err == nil {
+				d.onWritten(&d.failing)
+			}
 		},
-		DiskSlow: d.onSlow,
-		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
-			m.stalls.Inc()
-			log.Warn("writes wait for compaction", "reason", info.Reason)
+		ManifestCreated: func(info pebble.ManifestCreateInfo) {
+			if info.Err == nil {
+				d.manifest.Store(uint64(info.FileNum))
+				d.manifests.Add(1)
+			}
 		},
-		WriteStallEnd: func() { log.Info("writes continue") },
+		DataCorruption:  d.onDamage,
+		TableDeleted:    d.onTableDeleted,
+		DiskSlow:        d.onSlow,
+		WriteStallBegin: func(info pebble.WriteStallBeginInfo) { d.onStall(&d.stalled, time.Now(), info.Reason) },
+		WriteStallEnd:   func() { d.onStall(&d.stalled, time.Time{}, "") },
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
-			log.Warn("little disk space left", "available_bytes", info.AvailBytes, "total_bytes", info.TotalBytes)
+			d.log.Warn("little disk space left", "available_bytes", info.AvailBytes, "total_bytes", info.TotalBytes)
 		},
-	}
-}
-
-// logFS is a file system that calls fatal if a new log can't be created. Pebble itself would crash
-// the process, and the error, such as "no space left on device", would be lost. Before a new table
-// is created, logFS calls pause.
-type logFS struct {
-	vfs.FS
-	fatal func(error)
-	pause func()
-}
-
-// Create implements vfs.FS.
-func (l logFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if path.Ext(name) == ".sst" {
-		l.pause()
-	}
-	f, err := l.FS.Create(name, category)
-	l.check(name, err)
-	return f, err
-}
-
-// ReuseForWrite implements vfs.FS.
-func (l logFS) ReuseForWrite(oldName, newName string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := l.FS.ReuseForWrite(oldName, newName, category)
-	l.check(newName, err)
-	return f, err
-}
-
-// Unwrap implements vfs.FS.
-func (l logFS) Unwrap() vfs.FS { return l.FS }
-
-func (l logFS) check(name string, err error) {
-	if err != nil && path.Ext(name) == ".log" {
-		l.fatal(fmt.Errorf("create log: %w", err))
 	}
 }

@@ -2,7 +2,11 @@ package pebblestore
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"math"
 	"runtime"
+	"time"
 
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -53,3 +57,35 @@ func (s *Store) JournaledMessages(room persistence.RoomKey) int {
 func (s *Store) Journal() (entries, size, rooms int) {
 	return int(s.journal.entries), s.journal.bytes, len(s.journal.rooms)
 }
+
+// WithSweepDelay returns c with another time from a removal until the store looks after it.
+func WithSweepDelay(c Config, delay time.Duration) Config {
+	c.sweepDelay = delay
+	return c
+}
+
+// Tidy does at once what the store does some seconds after a removal.
+func (s *Store) Tidy() { s.tidy() }
+
+// Flush writes the memtable to a table.
+func (s *Store) Flush() error { return s.flush() }
+
+// Settle merges all tables into the lowest level.
+func (s *Store) Settle() error {
+	return errors.Join(s.flush(), s.pushDown(context.Background(), math.MaxUint64>>8))
+}
+
+// SpendBudget leaves no budget for sweeps for an hour.
+func (s *Store) SpendBudget() { s.sweeper.saved.notBefore = s.cfg.Now().Add(time.Hour) }
+
+// Rewritten returns how many bytes all compactions have written.
+func (s *Store) Rewritten() uint64 { return s.db.Metrics().Total().TableBytesCompacted }
+
+// SweepOwed reports whether the store has noted that deleted data may be in its files.
+func (s *Store) SweepOwed() bool { return s.sweepOwed() }
+
+// AfterSweep is the budget of sweeps.
+var AfterSweep = afterSweep
+
+// MaxBacklog is how many layers of tables make commits wait.
+const MaxBacklog = maxBacklog

@@ -50,6 +50,8 @@ const (
 	keyLife    = "\x00life"
 	keyFloor   = "\x00floor"   // followed by the group, in two bytes
 	keyJournal = "\x00journal" // followed by the number of an entry
+	keySweep   = "\x00sweep"   // a sweepState
+	keyFiller  = "\xfffiller"  // exists only for moments; see replaceManifest
 )
 
 // appendRoom appends the part of a key that names the room.

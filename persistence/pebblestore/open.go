@@ -44,6 +44,8 @@ func open(dir string, cfg Config) (*Store, error) {
 	}
 	s.metrics = newStoreMetrics(s)
 	s.disk = newDisk(s.log, s.metrics)
+	s.disk.tablesChanged, s.disk.damageChanged = s.tablesChanged, s.damageChanged
+	s.sweeper.init(cfg.sweepDelay)
 
 	if err := makeDir(cfg.FS, dir); err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
@@ -59,6 +61,8 @@ func open(dir string, cfg Config) (*Store, error) {
 	if err := s.metrics.set.Register(cfg.Registerer); err != nil {
 		return nil, errors.Join(err, s.undoOpen())
 	}
+	s.startSweeper()
+	s.watchBacklog()
 	return s, nil
 }
 
@@ -76,8 +80,12 @@ func (s *Store) openLocked() error {
 	if err != nil {
 		return err
 	}
-	s.db, err = pebble.Open(s.dir, s.cfg.options(s.lock, s.fatal, s.disk))
-	if err != nil {
+	opts := s.cfg.options(s.lock, s.fatal, s.disk)
+	s.files = opts.FS.(*files)
+	if err := s.recallDamage(opts); err != nil {
+		return err
+	}
+	if s.db, err = pebble.Open(s.dir, opts); err != nil {
 		return asCorrupt(err)
 	}
 	if s.cfg.draft != nil {
@@ -96,6 +104,7 @@ func (s *Store) undoOpen() error {
 	}
 	var err error
 	if s.db != nil {
+		close(s.disk.stopped)
 		err = s.db.Close()
 	}
 	return errors.Join(err, s.lock.Close())
@@ -190,6 +199,11 @@ func (s *Store) begin(end closeState) error {
 	}
 	if err := s.writeNodeState(nodeState{format: formatVersion, life: s.life}); err != nil {
 		return err
+	}
+	if st.format == 0 { // a new store owes no sweep
+		if err := s.saveSweepStateLocked(); err != nil {
+			return err
+		}
 	}
 	if err := s.flush(); err != nil {
 		return err

@@ -21,6 +21,7 @@ type Store struct {
 	metrics *storeMetrics
 	dir     string
 	disk    *disk
+	files   *files
 	lock    *pebble.Lock
 	db      *pebble.DB
 	life    persistence.Life
@@ -35,6 +36,10 @@ type Store struct {
 	writing sync.Mutex
 	scratch scratch // guarded by writing
 	journal journal
+	sweeper sweeper
+
+	backlog      backlog
+	savingDamage sync.Mutex
 }
 
 var _ persistence.Store = (*Store)(nil)
@@ -59,6 +64,7 @@ func (s *Store) fatal(err error) {
 		s.log.Error("a write to the disk failed, and the process ends", "err", err)
 	}
 	s.cfg.Fatal(err)
+	s.Hurry() // commits that wait get the error
 }
 
 // failure returns the first fatal error, or nil.
@@ -73,8 +79,13 @@ func (s *Store) failure() error {
 // to disk, which may take up to a minute. If that fails, the store is closed, but not cleanly.
 // After Config.Fatal was called, Close writes nothing, and the directory stays locked.
 func (s *Store) Close() error {
+	s.sweeper.stop()
+	s.Hurry()
 	if err := s.gate.close(); err != nil {
 		return err
+	}
+	if timer := s.sweeper.timer; timer != nil {
+		timer.Stop()
 	}
 	close(s.disk.stopped)
 	s.metrics.set.Unregister()
