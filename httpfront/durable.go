@@ -177,6 +177,15 @@ func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, of
 func (d *durableAPI) read(rq *request) error {
 	h := &rq.ctx.Response.Header
 	d.setCommonHeaders(h)
+	err := d.answerRead(rq)
+	if lost, ok := errors.AsType[*durable.LostError](err); ok {
+		h.Set(durable.HeaderNext, lost.Next)
+	}
+	return err
+}
+
+func (d *durableAPI) answerRead(rq *request) error {
+	h := &rq.ctx.Response.Header
 	offset, live, err := durableQuery(rq)
 	if err != nil {
 		return err
@@ -226,13 +235,17 @@ func (d *durableAPI) answerPiece(rq *request, p *durable.Piece, offset string) {
 	rq.ctx.Response.SetBodyRaw(data)
 }
 
-// tagOf returns the entity tag of a piece.
+// tagOf returns the entity tag of a piece. It covers the headers, too, because a cache keeps those that
+// an answer with 304 does not have.
 func tagOf(p *durable.Piece) string {
-	closed := ""
-	if p.Closed {
-		closed = ":c"
+	end := ""
+	switch {
+	case p.Closed:
+		end = ":c"
+	case p.UpToDate:
+		end = ":u"
 	}
-	return fmt.Sprintf(`"%s:%s%s"`, p.From, p.To, closed)
+	return fmt.Sprintf(`"%s:%s:%s%s"`, p.Stream, p.From, p.To, end)
 }
 
 // describePiece sets the headers of an answer with the piece.

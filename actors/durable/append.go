@@ -77,7 +77,7 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	if closing {
 		s.Closed, s.Closer = true, from
 	}
-	if err := s.add(ctx, data); err != nil {
+	if err := b.add(ctx, s, data); err != nil {
 		return err
 	}
 	if err := s.saveAsUsed(ctx); err != nil {

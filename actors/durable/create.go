@@ -31,9 +31,9 @@ func (b *stream) create(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	}
 	wanted.Path = pathOf(ctx, r)
 	if wanted.Source != nil {
-		return fork(ctx, wanted, body, w)
+		return b.fork(ctx, wanted, body, w)
 	}
-	return begin(ctx, wanted, body, w)
+	return b.begin(ctx, wanted, body, w)
 }
 
 // pathOf returns the path of the room's stream, or "" if it is unknown or too long for the directory.
@@ -49,11 +49,11 @@ func pathOf(ctx *actors.Context, r *http.Request) string {
 }
 
 // begin stores a new stream and answers.
-func begin(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) error {
-	now := time.Now().UnixMilli()
-	s.Used = now
+func (b *stream) begin(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) error {
+	s.Used = time.Now().UnixMilli()
 	if s.Born == 0 {
-		s.Born = now
+		s.Born = newEra(0)
+		b.era = ownEra{s.ID, s.Born}
 	}
 	if err := s.addFollowers(ctx, nil); err != nil {
 		return err
@@ -63,7 +63,7 @@ func begin(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) er
 		if err != nil {
 			return err
 		}
-		if err := s.add(ctx, data); err != nil {
+		if err := b.add(ctx, s, data); err != nil {
 			return err
 		}
 	}

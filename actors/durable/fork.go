@@ -2,6 +2,7 @@ package durable
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -13,18 +14,21 @@ import (
 
 // forkRequest asks a stream whether another one may continue it. The answer says where and how.
 type forkRequest struct {
-	Fork    string `json:"fork"` // the id of the fork
+	Fork    string `json:"fork"`          // the id of the fork
+	For     string `json:"for,omitempty"` // without Fork: the id of the stream that asks, and has a part of its data here
 	Offset  string `json:"offset,omitempty"`
 	Sub     int    `json:"sub,omitempty"`
 	Type    string `json:"type"`
 	Born    int64  `json:"born,omitempty"`
 	At      int64  `json:"at,omitempty"`
+	Era     int64  `json:"era,omitempty"`    // of the offset at At; 0 for Born
+	Stream  string `json:"stream,omitempty"` // the id of the stream that answers
 	TTL     *int64 `json:"ttl,omitempty"`
 	Expires string `json:"expires,omitempty"`
 }
 
 // fork creates a stream that continues another one. The answer waits for that of the other room.
-func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) error {
+func (b *stream) fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) error {
 	from := s.Source
 	if err := ctx.Hold(w); err != nil {
 		return err
@@ -35,7 +39,7 @@ func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) err
 	request := forkRequest{Fork: s.ID, Offset: from.Offset, Sub: from.Sub, Type: s.Type}
 	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, request, func(ctx *actors.Context, a forkRequest, err error) {
 		if err = errors.Join(err, forgetAsked(ctx, from.Room, s.ID)); err == nil {
-			err = ctx.Storage().Transaction(func(*actors.Storage) error { return continueAt(ctx, s, a, body, w) })
+			err = ctx.Storage().Transaction(func(*actors.Storage) error { return b.continueAt(ctx, s, a, body, w) })
 		}
 		if err != nil { // the other stream may have noted a fork that does not exist
 			err = errors.Join(err, releaseLater(ctx, from.Room, s.ID))
@@ -45,7 +49,7 @@ func fork(ctx *actors.Context, s *state, body []byte, w http.ResponseWriter) err
 }
 
 // continueAt creates the fork as the answer says, unless there is a stream now.
-func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w http.ResponseWriter) error {
+func (b *stream) continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w http.ResponseWriter) error {
 	now, err := load(ctx)
 	if err != nil {
 		return err
@@ -54,8 +58,9 @@ func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w htt
 		return errors.Join(releaseLater(ctx, s.Source.Room, s.ID), confirm(now, s, w))
 	}
 	s.Born, s.Begin, s.Tail = a.Born, a.At, a.At
+	s.Made, s.BeginEra, s.Era = newEra(0), a.Era, a.Era
 	if a.At > 0 {
-		if err := (part{Room: s.Source.Room, To: a.At}).save(ctx, 0); err != nil {
+		if err := (part{Room: s.Source.Room, To: a.At, Era: a.Era, Stream: a.Stream}).save(ctx); err != nil {
 			return err
 		}
 	}
@@ -65,7 +70,7 @@ func continueAt(ctx *actors.Context, s *state, a forkRequest, body []byte, w htt
 	if s.TTL == nil && s.Expires == "" {
 		s.TTL, s.Expires = a.TTL, a.Expires
 	}
-	return begin(ctx, s, body, w)
+	return b.begin(ctx, s, body, w)
 }
 
 // A room that asks another one to be its source records that first. If it ends before the answer comes,
@@ -130,6 +135,8 @@ func answer(ctx *actors.Context, w http.ResponseWriter, err error) {
 // addFork answers a room that wants to continue this stream, and records it.
 func addFork(ctx *actors.Context, s *state, w http.ResponseWriter, b forkRequest) error {
 	switch {
+	case b.Fork == "" && !s.keepsFor(ctx, b.For):
+		return errHole
 	case s == nil:
 		return errNoStream
 	case s.Deleted && b.Fork != "":
@@ -137,57 +144,65 @@ func addFork(ctx *actors.Context, s *state, w http.ResponseWriter, b forkRequest
 	case b.Type != "" && mediaType(b.Type) != mediaType(s.Type):
 		return actors.Refuse(http.StatusConflict, "other_content_type", "A fork has the content type of the stream that it continues: "+s.Type+".")
 	}
-	at := s.Tail
-	if b.Offset != "" {
-		var err error
-		if at, err = s.position(b.Offset); err != nil {
-			return errOffset
+	o, err := s.offsetOf(cmp.Or(b.Offset, Now))
+	if err != nil {
+		return errOffset
+	}
+	found, ask, err := s.locate(ctx, o)
+	switch {
+	case err != nil:
+		return err
+	case found != o:
+		return errOffset
+	case ask != nil || b.Sub > 0 && o.At < s.Begin:
+		return s.askSource(ctx, o, b, w)
+	case b.Sub > 0:
+		at, err := s.within(ctx, o.At, b.Sub)
+		if err != nil {
+			return err
 		}
-	}
-	if b.Sub > 0 && at < s.Begin {
-		return s.askSource(ctx, at, b, w)
-	}
-	if b.Sub > 0 {
-		var err error
-		if at, err = s.within(ctx, at, b.Sub); err != nil {
+		if o, err = s.offsetAt(ctx, at); err != nil {
 			return err
 		}
 	}
-	return s.accept(ctx, at, b, w)
+	return s.accept(ctx, o, b, w)
 }
 
-// askSource asks the room that has the data where a sub-offset leads, and then answers.
-func (s *state) askSource(ctx *actors.Context, at int64, b forkRequest, w http.ResponseWriter) error {
+// askSource asks the room that has the data whether it has the offset, and where a sub-offset leads. Then
+// it answers.
+func (s *state) askSource(ctx *actors.Context, o Offset, b forkRequest, w http.ResponseWriter) error {
 	if err := ctx.Hold(w); err != nil {
 		return err
 	}
-	from, err := partAt(ctx, at)
+	from, err := partAt(ctx, o.At)
 	if err != nil {
 		return err
 	}
-	request := forkRequest{Offset: Offset{s.Born, at}.String(), Sub: b.Sub}
+	request := forkRequest{For: s.ID, Offset: o.String(), Sub: b.Sub}
 	return actors.Ask(ctx.Room(KindName, from.Room), forkPath, request, func(ctx *actors.Context, a forkRequest, err error) {
 		if err == nil && a.At > from.To {
 			err = errSub
 		}
-		if now, e := load(ctx); e != nil || now == nil || now.ID != s.ID || now.Deleted {
+		if now, e := load(ctx); e != nil || now == nil || now.ID != s.ID || now.Deleted && b.Fork != "" {
 			err = errors.Join(err, e, errNoStream)
 		}
 		if err == nil {
-			err = s.accept(ctx, a.At, b, w)
+			err = s.accept(ctx, Offset{cmp.Or(a.Era, s.Born), a.At}, b, w)
 		}
 		answer(ctx, w, err)
 	})
 }
 
 // accept answers where a fork begins. It records the fork, unless the request has no id of one: see askSource.
-func (s *state) accept(ctx *actors.Context, at int64, b forkRequest, w http.ResponseWriter) error {
+func (s *state) accept(ctx *actors.Context, o Offset, b forkRequest, w http.ResponseWriter) error {
 	if b.Fork != "" {
 		if err := ctx.Storage().Put(forkPrefix+b.Fork, nil); err != nil {
 			return err
 		}
 	}
-	return answerJSON(w, http.StatusOK, forkRequest{Type: s.Type, Born: s.Born, At: at, TTL: s.TTL, Expires: s.Expires})
+	return answerJSON(w, http.StatusOK, forkRequest{
+		Stream: s.ID, Type: s.Type, Born: s.Born, At: o.At, Era: s.eraField(o.Born), TTL: s.TTL, Expires: s.Expires,
+	})
 }
 
 var errSub = badHeader(headerForkSub, "goes beyond the append that follows the offset")

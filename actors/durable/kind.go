@@ -17,6 +17,9 @@ type Limits struct {
 	MaxProducers int         // idempotent producers that a stream remembers; 0 for 10,000
 	PartBytes    int64       // how much of a long stream one room has, about; 0 for 2 MiB
 	DiskFull     func() bool // reports whether streams must not grow at present; must not block; nil for never
+	// Upgraded is actors.System.Upgraded; nil for always. Until it returns true, streams store only what
+	// the previous release understands.
+	Upgraded func() bool
 }
 
 // Kind returns the kind of the rooms that are streams, with the default limits. All nodes of a
@@ -32,6 +35,9 @@ func (l Limits) Kind() actors.Kind {
 	if l.DiskFull == nil {
 		l.DiskFull = func() bool { return false }
 	}
+	if l.Upgraded == nil {
+		l.Upgraded = func() bool { return true }
+	}
 	return actors.Kind{
 		Name: KindName, Private: true, Storage: actors.MaxStorage, New: func() any { return &stream{Limits: l} },
 	}
@@ -41,6 +47,7 @@ func (l Limits) Kind() actors.Kind {
 type stream struct {
 	Limits
 	moves *moves
+	era   ownEra
 }
 
 // Fetch answers a request of the protocol, or of another room or a reader that continues here.
@@ -57,6 +64,8 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 		return withJSON(r, func(q followRequest) error { return follow(ctx, s, w, q) })
 	case inheritedPath:
 		return readInherited(ctx, s, w, r)
+	case locatePath:
+		return answerLocate(ctx, s, w, r)
 	case forkPath:
 		return withJSON(r, func(q forkRequest) error { return addFork(ctx, s, w, q) })
 	case storePartPath:

@@ -71,12 +71,18 @@ const maxPiece = actors.MaxStorageValue - 1
 const (
 	continues = 0
 	ends      = 1
+	beginsEra = 2 // only between rooms: the piece is the number of an era
 )
 
 func dataKey(at int64) string { return fmt.Sprintf("%s%016d", dataPrefix, at) }
 
 // add appends data to the stream and wakes those who wait for it.
-func (s *state) add(ctx *actors.Context, data []byte) error {
+func (b *stream) add(ctx *actors.Context, s *state, data []byte) error {
+	if len(data) > 0 {
+		if err := b.enterEra(ctx, s); err != nil {
+			return err
+		}
+	}
 	for len(data) > 0 {
 		piece := data[:min(len(data), maxPiece)]
 		data = data[len(piece):]
@@ -103,12 +109,12 @@ func (s *state) add(ctx *actors.Context, data []byte) error {
 const targetAnswer = 512 << 10
 
 // data returns what the room itself has from a position on, up to limit, and where that ends. It ends
-// where an append does, or at limit.
+// where an append does, or at limit. The room of a part may lack pieces, and then it ends before them.
 func data(ctx *actors.Context, from, limit int64) (out []byte, next int64, err error) {
 	whole, next := 0, from // up to the last append that fits
 	out = make([]byte, 0, max(0, min(limit-from, targetAnswer+maxPiece)))
 	err = eachPiece(ctx, from, func(at int64, mark byte, piece []byte) bool {
-		if at >= limit {
+		if at >= limit || at > from+int64(len(out)) {
 			return false
 		}
 		piece = piece[max(0, from-at):]

@@ -10,7 +10,9 @@ import (
 
 // Offset is a position in a stream. Offsets of one stream are ordered like their texts.
 type Offset struct {
-	Born int64 // when the stream was created, so that the offset is refused in a later one with the same path; forks have that of their source
+	// Born is when the stream began to get the run of appends that leads to this position. Data that gets the
+	// same position later, in another stream at this path or after a restore, has another number.
+	Born int64
 	At   int64 // bytes before this position
 }
 

@@ -1,7 +1,9 @@
 package durable
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,6 +16,7 @@ import (
 
 // Piece is a part of a stream as clients get it in one answer.
 type Piece struct {
+	Stream   string // id of the stream; a later one with the same path has another
 	Type     string // content type of the stream
 	Data     []byte // as it is stored: see Body
 	From, To string // offsets of the two ends
@@ -43,46 +46,53 @@ func (p *Piece) Until(offset string) bool {
 type Caller func(ctx context.Context, c actors.Call) (actors.Reply, error)
 
 // Read returns the data of a stream from an offset on. It asks the room of the stream, and then the
-// rooms that have the data.
-func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset string) (p Piece, err error) {
-	p.From = offset
-	for {
+// rooms that have the data. If the stream has lost the offset or the data after it, the error is a
+// *LostError.
+func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset string) (Piece, error) {
+	p, err := readPiece(ctx, call, room, offset)
+	if hole, ok := errors.AsType[*LostError](err); ok && refusedWith(hole, errHole) {
+		err = afterHole(ctx, call, room, hole)
+	}
+	return p, err
+}
+
+// readPiece is Read, except that a hole ends with the first part that is lost.
+func readPiece(ctx context.Context, call Caller, room persistence.RoomKey, offset string) (p Piece, err error) {
+	for p.From = offset; ; offset = p.To {
 		reply, err := call(ctx, actors.Call{Room: room, Method: http.MethodGet, Target: "/?offset=" + url.QueryEscape(offset)})
+		h := reply.Header
+		if h.Get(headerCheck) != "" || refusedWith(err, errLostOffset) {
+			err = cmp.Or(checkOffset(ctx, call, room, offset), err)
+		}
 		if err != nil {
 			return p, err
 		}
-		h := reply.Header
-		p.Type, p.To, p.Last = h.Get("Content-Type"), h.Get(HeaderNext), h.Get("Parlor-Last-Event-Id")
-		left, elsewhere := remoteRangeIn(h)
+		p.Stream, p.Type, p.Last = h.Get(headerID), h.Get("Content-Type"), h.Get("Parlor-Last-Event-Id")
+		end, _ := parseOffset(h.Get(HeaderNext))
+		left, elsewhere := remoteRangeIn(h, end.Born)
 		if !elsewhere {
-			if len(p.Data)+len(reply.Body) > maxJoined && len(p.Data) > 0 {
-				p.To = offset
-				return p, nil
+			if len(p.Data)+len(reply.Body) <= maxJoined || len(p.Data) == 0 {
+				p.add(reply.Body)
+				p.To, p.UpToDate, p.Closed = h.Get(HeaderNext), h.Get(HeaderUpToDate) != "", h.Get(HeaderClosed) != ""
 			}
-			p.add(reply.Body)
-			p.UpToDate, p.Closed = h.Get(HeaderUpToDate) != "", h.Get(HeaderClosed) != ""
 			return p, nil
 		}
-		for elsewhere {
+		for left != nil {
 			reply, err := call(ctx, actors.Call{
 				Room: persistence.RoomKey{Kind: room.Kind, Name: left.room}, Method: http.MethodGet, Target: left.target(),
 			})
-			if err != nil {
-				return p, err
-			}
-			p.add(reply.Body)
-			if left, elsewhere, err = left.next(reply.Header); err != nil {
-				return p, err
-			}
-			if elsewhere && len(p.Data) >= targetAnswer {
-				p.To = left.offset(p.To)
+			switch {
+			case lacksData(err) && len(p.Data) > 0: // the next read begins at the hole
 				return p, nil
+			case lacksData(err):
+				return p, lost(errHole, left.to)
+			case err != nil:
+				return p, err
+			}
+			if left, err = p.follow(left, reply); err != nil || len(p.Data) >= targetAnswer {
+				return p, err
 			}
 		}
-		if len(p.Data) >= targetAnswer {
-			return p, nil
-		}
-		offset = p.To
 	}
 }
 
@@ -100,51 +110,58 @@ const maxJoined = 2 * targetAnswer
 
 // remoteRange is data that another room has.
 type remoteRange struct {
-	room     string
-	from, to int64
-	after    *remoteRange // what follows that
+	room   string
+	reader string // id of the stream for which the room keeps it
+	from   int64
+	to     Offset
+	after  *remoteRange // what follows that
 }
 
 // remoteRangeIn returns which room has the data that a reader asked for. It returns false if the answer
-// has the data itself.
-func remoteRangeIn(h http.Header) (*remoteRange, bool) {
+// has the data itself. Era is that of the range's end, unless the answer has another one.
+func remoteRangeIn(h http.Header, era int64) (*remoteRange, bool) {
 	room := h.Get(headerSource)
 	if room == "" {
 		return nil, false
 	}
-	r := &remoteRange{room: room}
+	r := &remoteRange{room: room, reader: h.Get(headerID), to: endIn(h, era)}
 	r.from, _ = strconv.ParseInt(h.Get(headerFrom), 10, 64)
-	r.to, _ = strconv.ParseInt(h.Get(headerTo), 10, 64)
 	return r, true
+}
+
+// endIn returns where the data of an answer, or the range that it names, ends.
+func endIn(h http.Header, era int64) Offset {
+	at, _ := strconv.ParseInt(h.Get(headerTo), 10, 64)
+	own, _ := strconv.ParseInt(h.Get(headerEra), 10, 64)
+	return Offset{cmp.Or(own, era), at}
 }
 
 // target returns what to ask the room for.
 func (r *remoteRange) target() string {
-	return fmt.Sprintf("%s?from=%d&to=%d", inheritedPath, r.from, r.to)
+	return fmt.Sprintf("%s?from=%d&to=%d&for=%s", inheritedPath, r.from, r.to.At, url.QueryEscape(r.reader))
 }
 
-// next returns what is left after an answer of the room, or false if that is nothing.
-func (r *remoteRange) next(answer http.Header) (*remoteRange, bool, error) {
-	if deeper, ok := remoteRangeIn(answer); ok {
-		if deeper.to < r.to {
-			deeper.after = &remoteRange{room: r.room, from: deeper.to, to: r.to, after: r.after}
-		} else {
-			deeper.after = r.after
-		}
-		return deeper, true, nil
+// rest returns what is left of the range from a position on, and what follows. It is nil if that is nothing.
+func (r *remoteRange) rest(from int64) *remoteRange {
+	if from >= r.to.At {
+		return r.after
 	}
-	at, err := strconv.ParseInt(answer.Get(headerTo), 10, 64)
-	if err != nil || at <= r.from && r.from < r.to {
-		return nil, false, fmt.Errorf("room %s lacks data from %d to %d", r.room, r.from, r.to)
-	}
-	if at < r.to {
-		return &remoteRange{room: r.room, from: at, to: r.to, after: r.after}, true, nil
-	}
-	return r.after, r.after != nil, nil
+	rest := *r
+	rest.from = from
+	return &rest
 }
 
-// offset returns the offset at which the range begins. It needs any other offset of the stream.
-func (r *remoteRange) offset(other string) string {
-	o, _ := parseOffset(other)
-	return Offset{o.Born, r.from}.String()
+// follow adds the answer of the room that has a range to the piece, and returns what is left to read.
+func (p *Piece) follow(r *remoteRange, reply actors.Reply) (*remoteRange, error) {
+	if deeper, ok := remoteRangeIn(reply.Header, r.to.Born); ok {
+		deeper.after = r.rest(deeper.to.At)
+		return deeper, nil
+	}
+	end := endIn(reply.Header, r.to.Born)
+	if end.At <= r.from {
+		return nil, fmt.Errorf("room %s lacks data from %d to %d", r.room, r.from, r.to.At)
+	}
+	p.add(reply.Body)
+	p.To = end.String()
+	return r.rest(end.At), nil
 }

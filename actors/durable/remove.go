@@ -60,9 +60,7 @@ func (s *state) erase(ctx *actors.Context) error {
 	for _, p := range parts {
 		rooms = append(rooms, p.value.Room)
 	}
-	for _, from := range s.Moving {
-		rooms = append(rooms, partRoom(s.ID, from))
-	}
+	rooms = append(rooms, s.movingRooms()...)
 	alarms := storage.Scheduled()
 	// Followers may want the next stream at this path, too. The rest is for other rooms.
 	if err := deleteAllExcept(ctx, followerPrefix, askedPrefix, releasePrefix); err != nil {

@@ -13,6 +13,7 @@ import (
 const (
 	stateKey       = "state"
 	dataPrefix     = "data/"     // and the position, 16 digits
+	eraPrefix      = "era/"      // and the position at which it begins, 16 digits
 	producerPrefix = "producer/" // and the id
 	partPrefix     = "part/"     // and the position, 16 digits, of data that another room has
 	forkPrefix     = "fork/"     // and the id of a stream that has a part of its data here
@@ -25,10 +26,15 @@ type state struct {
 	ID        string        `json:"id"`                  // of this stream; a later one with the same path has another
 	Path      string        `json:"path,omitempty"`      // under which the directory lists it; empty if it does not
 	Type      string        `json:"type"`                // media type, as the creator wrote it
-	Born      int64         `json:"born"`                // see Offset
+	Born      int64         `json:"born"`                // number of the first era; forks have that of their source
+	Made      int64         `json:"made,omitempty"`      // of a fork: when it was created, as the number of an era
+	Era       int64         `json:"era,omitempty"`       // of the offset at Tail; 0 for Born
+	BeginEra  int64         `json:"beginEra,omitempty"`  // of the offset at Begin; 0 for Born
+	Of        string        `json:"of,omitempty"`        // of a part: the room of its stream
 	Begin     int64         `json:"begin,omitempty"`     // position of the first byte that the room itself has
 	Tail      int64         `json:"tail"`                // position of the end
-	Moving    []int64       `json:"moving,omitempty"`    // where parts begin that other rooms may have, and that are still here, too
+	Moving    []int64       `json:"moving,omitempty"`    // where parts of the first era begin that other rooms may have, and that are still here, too
+	MovingTo  []string      `json:"movingTo,omitempty"`  // the rooms of such parts that end in later eras
 	Producers int           `json:"producers,omitempty"` // how many are stored
 	Swept     int64         `json:"swept,omitempty"`     // when old producers were last removed, in Unix milliseconds
 	Closed    bool          `json:"closed,omitempty"`
@@ -50,7 +56,7 @@ type source struct {
 }
 
 // tail returns the offset of the end.
-func (s *state) tail() string { return Offset{s.Born, s.Tail}.String() }
+func (s *state) tail() string { return s.tailOffset().String() }
 
 // json reports whether the stream consists of JSON messages.
 func (s *state) json() bool { return mediaType(s.Type) == "application/json" }

@@ -156,8 +156,9 @@ func (n *Node) configureHTTP() httpfront.Config {
 
 // openRooms opens the rooms.
 func (n *Node) openRooms(context.Context) error {
+	streams := durable.Limits{DiskFull: n.diskFull.Load, Upgraded: func() bool { return n.cluster == nil || n.cluster.View().Upgraded() }}
 	// Every node needs this kind, even without tokens, because it may own such a room.
-	n.roomsConfig.Kinds = append(slices.Clip(n.roomsConfig.Kinds), ticket.Kind(), durable.Limits{DiskFull: n.diskFull.Load}.Kind(), durable.Subscriptions())
+	n.roomsConfig.Kinds = append(slices.Clip(n.roomsConfig.Kinds), ticket.Kind(), streams.Kind(), durable.Subscriptions())
 	rooms, err := actors.Open(n.roomsConfig)
 	if err != nil {
 		return err
