@@ -35,6 +35,8 @@ type clustered struct {
 
 	answerTimeouts, callTimeouts *tick.Timeouts // for one attempt of a request
 
+	nodeRequests atomic.Int32 // of AskNode, which handlers are working on
+
 	stop    chan struct{}
 	work    sync.WaitGroup
 	applied atomic.Uint64 // version of the newest ring that all parts of the node use
@@ -59,6 +61,8 @@ func (s *System) openCluster(rooms *room.Config) error {
 		Request: func(room persistence.RoomKey, m *rpc.Request, answer func(*rpc.Answer)) {
 			if find := m.GetFind(); find != nil { // this one is for the node
 				answer(s.findHere(find))
+			} else if ask := m.GetAskNode(); ask != nil {
+				c.answerNode(ask, answer)
 			} else {
 				s.rooms.Request(room, m, answer)
 			}

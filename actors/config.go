@@ -73,6 +73,9 @@ type Config struct {
 
 	Logger     *slog.Logger          // required
 	Registerer prometheus.Registerer // gets the metrics; may be nil
+
+	// NodeHandlers answer AskNode, by name. It may be nil.
+	NodeHandlers map[string]NodeHandler
 }
 
 // DefaultConfig returns a configuration with all defaults.

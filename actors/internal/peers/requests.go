@@ -90,7 +90,7 @@ func (r *requestsIn) Receive(m remoting.Message) bool {
 		return true
 	}
 	room, invalid := req.Room.Key(), error(nil)
-	if req.GetFind() == nil { // all other requests are for one room
+	if req.GetFind() == nil && req.GetAskNode() == nil { // all other requests are for one room
 		invalid = room.Validate()
 	}
 	if req.Kind == nil || invalid != nil {

@@ -156,7 +156,7 @@ func (x Presence_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Presence_Change.Descriptor instead.
 func (Presence_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{32, 0}
+	return file_rpc_proto_rawDescGZIP(), []int{34, 0}
 }
 
 type Request struct {
@@ -173,6 +173,7 @@ type Request struct {
 	//	*Request_Disconnect
 	//	*Request_Find
 	//	*Request_Admit
+	//	*Request_AskNode
 	//	*Request_Delete
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
@@ -304,6 +305,15 @@ func (x *Request) GetAdmit() *Admit {
 	return nil
 }
 
+func (x *Request) GetAskNode() *AskNode {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_AskNode); ok {
+			return x.AskNode
+		}
+	}
+	return nil
+}
+
 func (x *Request) GetDelete() *DeleteRoom {
 	if x != nil {
 		if x, ok := x.Kind.(*Request_Delete); ok {
@@ -353,6 +363,10 @@ type Request_Admit struct {
 	Admit *Admit `protobuf:"bytes,10,opt,name=admit,oneof"`
 }
 
+type Request_AskNode struct {
+	AskNode *AskNode `protobuf:"bytes,30,opt,name=ask_node,json=askNode,oneof"` // the node answers it, not a room
+}
+
 type Request_Delete struct {
 	Delete *DeleteRoom `protobuf:"bytes,20,opt,name=delete,oneof"`
 }
@@ -375,6 +389,8 @@ func (*Request_Find) isRequest_Kind() {}
 
 func (*Request_Admit) isRequest_Kind() {}
 
+func (*Request_AskNode) isRequest_Kind() {}
+
 func (*Request_Delete) isRequest_Kind() {}
 
 type Answer struct {
@@ -390,6 +406,7 @@ type Answer struct {
 	//	*Answer_Subscribers
 	//	*Answer_Disconnected
 	//	*Answer_Found
+	//	*Answer_NodeAnswer
 	Kind          isAnswer_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -509,6 +526,15 @@ func (x *Answer) GetFound() *FoundRoom {
 	return nil
 }
 
+func (x *Answer) GetNodeAnswer() *NodeAnswer {
+	if x != nil {
+		if x, ok := x.Kind.(*Answer_NodeAnswer); ok {
+			return x.NodeAnswer
+		}
+	}
+	return nil
+}
+
 type isAnswer_Kind interface {
 	isAnswer_Kind()
 }
@@ -541,6 +567,10 @@ type Answer_Found struct {
 	Found *FoundRoom `protobuf:"bytes,9,opt,name=found,oneof"`
 }
 
+type Answer_NodeAnswer struct {
+	NodeAnswer *NodeAnswer `protobuf:"bytes,30,opt,name=node_answer,json=nodeAnswer,oneof"`
+}
+
 func (*Answer_Receipt) isAnswer_Kind() {}
 
 func (*Answer_Reply) isAnswer_Kind() {}
@@ -554,6 +584,8 @@ func (*Answer_Subscribers) isAnswer_Kind() {}
 func (*Answer_Disconnected) isAnswer_Kind() {}
 
 func (*Answer_Found) isAnswer_Kind() {}
+
+func (*Answer_NodeAnswer) isAnswer_Kind() {}
 
 // Refusal says why the code of a room has refused a request.
 type Refusal struct {
@@ -1328,6 +1360,111 @@ func (x *FoundRoom) GetRoom() *RoomKey {
 	return nil
 }
 
+// AskNode calls a handler that the node's program has registered.
+type AskNode struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Handler       string                 `protobuf:"bytes,1,opt,name=handler" json:"handler,omitempty"`
+	Body          []byte                 `protobuf:"bytes,2,opt,name=body" json:"body,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskNode) Reset() {
+	*x = AskNode{}
+	mi := &file_rpc_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskNode) ProtoMessage() {}
+
+func (x *AskNode) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskNode.ProtoReflect.Descriptor instead.
+func (*AskNode) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AskNode) GetHandler() string {
+	if x != nil {
+		return x.Handler
+	}
+	return ""
+}
+
+func (x *AskNode) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+type NodeAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Body          []byte                 `protobuf:"bytes,1,opt,name=body" json:"body,omitempty"`
+	Error         string                 `protobuf:"bytes,2,opt,name=error" json:"error,omitempty"` // empty if the handler has succeeded
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeAnswer) Reset() {
+	*x = NodeAnswer{}
+	mi := &file_rpc_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeAnswer) ProtoMessage() {}
+
+func (x *NodeAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeAnswer.ProtoReflect.Descriptor instead.
+func (*NodeAnswer) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *NodeAnswer) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *NodeAnswer) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 type DescribeRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1336,7 +1473,7 @@ type DescribeRoom struct {
 
 func (x *DescribeRoom) Reset() {
 	*x = DescribeRoom{}
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1348,7 +1485,7 @@ func (x *DescribeRoom) String() string {
 func (*DescribeRoom) ProtoMessage() {}
 
 func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[13]
+	mi := &file_rpc_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1361,7 +1498,7 @@ func (x *DescribeRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRoom.ProtoReflect.Descriptor instead.
 func (*DescribeRoom) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{13}
+	return file_rpc_proto_rawDescGZIP(), []int{15}
 }
 
 type Description struct {
@@ -1382,7 +1519,7 @@ type Description struct {
 
 func (x *Description) Reset() {
 	*x = Description{}
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1531,7 @@ func (x *Description) String() string {
 func (*Description) ProtoMessage() {}
 
 func (x *Description) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[14]
+	mi := &file_rpc_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1544,7 @@ func (x *Description) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Description.ProtoReflect.Descriptor instead.
 func (*Description) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{14}
+	return file_rpc_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Description) GetOwner() string {
@@ -1488,7 +1625,7 @@ type ReadHistory struct {
 
 func (x *ReadHistory) Reset() {
 	*x = ReadHistory{}
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1500,7 +1637,7 @@ func (x *ReadHistory) String() string {
 func (*ReadHistory) ProtoMessage() {}
 
 func (x *ReadHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[15]
+	mi := &file_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1513,7 +1650,7 @@ func (x *ReadHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistory.ProtoReflect.Descriptor instead.
 func (*ReadHistory) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{15}
+	return file_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 type History struct {
@@ -1525,7 +1662,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1537,7 +1674,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[16]
+	mi := &file_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1550,7 +1687,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{16}
+	return file_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *History) GetRecords() []*Record {
@@ -1568,7 +1705,7 @@ type ListSubscribers struct {
 
 func (x *ListSubscribers) Reset() {
 	*x = ListSubscribers{}
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1580,7 +1717,7 @@ func (x *ListSubscribers) String() string {
 func (*ListSubscribers) ProtoMessage() {}
 
 func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1593,7 +1730,7 @@ func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscribers.ProtoReflect.Descriptor instead.
 func (*ListSubscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{17}
+	return file_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 type Subscribers struct {
@@ -1606,7 +1743,7 @@ type Subscribers struct {
 
 func (x *Subscribers) Reset() {
 	*x = Subscribers{}
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1755,7 @@ func (x *Subscribers) String() string {
 func (*Subscribers) ProtoMessage() {}
 
 func (x *Subscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1768,7 @@ func (x *Subscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribers.ProtoReflect.Descriptor instead.
 func (*Subscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{18}
+	return file_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Subscribers) GetSubscribers() []*Subscriber {
@@ -1658,7 +1795,7 @@ type Disconnect struct {
 
 func (x *Disconnect) Reset() {
 	*x = Disconnect{}
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1670,7 +1807,7 @@ func (x *Disconnect) String() string {
 func (*Disconnect) ProtoMessage() {}
 
 func (x *Disconnect) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1683,7 +1820,7 @@ func (x *Disconnect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnect.ProtoReflect.Descriptor instead.
 func (*Disconnect) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{19}
+	return file_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Disconnect) GetClient() string {
@@ -1702,7 +1839,7 @@ type Disconnected struct {
 
 func (x *Disconnected) Reset() {
 	*x = Disconnected{}
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1714,7 +1851,7 @@ func (x *Disconnected) String() string {
 func (*Disconnected) ProtoMessage() {}
 
 func (x *Disconnected) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1727,7 +1864,7 @@ func (x *Disconnected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnected.ProtoReflect.Descriptor instead.
 func (*Disconnected) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{20}
+	return file_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Disconnected) GetStreams() int64 {
@@ -1752,7 +1889,7 @@ type FromHub struct {
 
 func (x *FromHub) Reset() {
 	*x = FromHub{}
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1764,7 +1901,7 @@ func (x *FromHub) String() string {
 func (*FromHub) ProtoMessage() {}
 
 func (x *FromHub) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1777,7 +1914,7 @@ func (x *FromHub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromHub.ProtoReflect.Descriptor instead.
 func (*FromHub) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{21}
+	return file_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FromHub) GetRoom() *RoomKey {
@@ -1856,7 +1993,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +2005,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +2018,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{22}
+	return file_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Attach) GetHave() *Position {
@@ -1913,7 +2050,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1925,7 +2062,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1938,7 +2075,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{23}
+	return file_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 // StreamChanges reports which streams were opened and closed at the node.
@@ -1955,7 +2092,7 @@ type StreamChanges struct {
 
 func (x *StreamChanges) Reset() {
 	*x = StreamChanges{}
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1967,7 +2104,7 @@ func (x *StreamChanges) String() string {
 func (*StreamChanges) ProtoMessage() {}
 
 func (x *StreamChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1980,7 +2117,7 @@ func (x *StreamChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamChanges.ProtoReflect.Descriptor instead.
 func (*StreamChanges) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{24}
+	return file_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StreamChanges) GetJoins() []*Subscriber {
@@ -2037,7 +2174,7 @@ type FromOwner struct {
 
 func (x *FromOwner) Reset() {
 	*x = FromOwner{}
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2049,7 +2186,7 @@ func (x *FromOwner) String() string {
 func (*FromOwner) ProtoMessage() {}
 
 func (x *FromOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2062,7 +2199,7 @@ func (x *FromOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromOwner.ProtoReflect.Descriptor instead.
 func (*FromOwner) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{25}
+	return file_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FromOwner) GetRoom() *RoomKey {
@@ -2201,7 +2338,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2350,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2363,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{26}
+	return file_rpc_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Attached) GetLineage() []*Span {
@@ -2274,7 +2411,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2423,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2436,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{27}
+	return file_rpc_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Messages) GetRecords() []*Record {
@@ -2321,7 +2458,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2333,7 +2470,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2346,7 +2483,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{28}
+	return file_rpc_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Erase) GetThrough() uint64 {
@@ -2382,7 +2519,7 @@ type Transient struct {
 
 func (x *Transient) Reset() {
 	*x = Transient{}
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2394,7 +2531,7 @@ func (x *Transient) String() string {
 func (*Transient) ProtoMessage() {}
 
 func (x *Transient) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2407,7 +2544,7 @@ func (x *Transient) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transient.ProtoReflect.Descriptor instead.
 func (*Transient) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{29}
+	return file_rpc_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Transient) GetEvent() string {
@@ -2445,7 +2582,7 @@ type CloseStreams struct {
 
 func (x *CloseStreams) Reset() {
 	*x = CloseStreams{}
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2594,7 @@ func (x *CloseStreams) String() string {
 func (*CloseStreams) ProtoMessage() {}
 
 func (x *CloseStreams) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2607,7 @@ func (x *CloseStreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreams.ProtoReflect.Descriptor instead.
 func (*CloseStreams) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{30}
+	return file_rpc_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CloseStreams) GetTo() *Recipients {
@@ -2522,7 +2659,7 @@ type Recipients struct {
 
 func (x *Recipients) Reset() {
 	*x = Recipients{}
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2671,7 @@ func (x *Recipients) String() string {
 func (*Recipients) ProtoMessage() {}
 
 func (x *Recipients) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2684,7 @@ func (x *Recipients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recipients.ProtoReflect.Descriptor instead.
 func (*Recipients) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{31}
+	return file_rpc_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Recipients) GetClient() string {
@@ -2598,7 +2735,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +2747,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +2760,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{32}
+	return file_rpc_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Presence) GetChange() Presence_Change {
@@ -2663,7 +2800,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2812,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2825,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{33}
+	return file_rpc_proto_rawDescGZIP(), []int{35}
 }
 
 type ToReplica struct {
@@ -2707,7 +2844,7 @@ type ToReplica struct {
 
 func (x *ToReplica) Reset() {
 	*x = ToReplica{}
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2719,7 +2856,7 @@ func (x *ToReplica) String() string {
 func (*ToReplica) ProtoMessage() {}
 
 func (x *ToReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2732,7 +2869,7 @@ func (x *ToReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToReplica.ProtoReflect.Descriptor instead.
 func (*ToReplica) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{34}
+	return file_rpc_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ToReplica) GetKind() isToReplica_Kind {
@@ -2849,7 +2986,7 @@ type Replicate struct {
 
 func (x *Replicate) Reset() {
 	*x = Replicate{}
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +2998,7 @@ func (x *Replicate) String() string {
 func (*Replicate) ProtoMessage() {}
 
 func (x *Replicate) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +3011,7 @@ func (x *Replicate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replicate.ProtoReflect.Descriptor instead.
 func (*Replicate) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{35}
+	return file_rpc_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Replicate) GetRoom() *RoomKey {
@@ -3124,7 +3261,7 @@ type Ballot struct {
 
 func (x *Ballot) Reset() {
 	*x = Ballot{}
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3273,7 @@ func (x *Ballot) String() string {
 func (*Ballot) ProtoMessage() {}
 
 func (x *Ballot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3286,7 @@ func (x *Ballot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ballot.ProtoReflect.Descriptor instead.
 func (*Ballot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{36}
+	return file_rpc_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Ballot) GetEpoch() uint64 {
@@ -3189,7 +3326,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3201,7 +3338,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3214,7 +3351,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{37}
+	return file_rpc_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Prepare) GetPeek() bool {
@@ -3242,7 +3379,7 @@ type Promise struct {
 
 func (x *Promise) Reset() {
 	*x = Promise{}
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3391,7 @@ func (x *Promise) String() string {
 func (*Promise) ProtoMessage() {}
 
 func (x *Promise) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3404,7 @@ func (x *Promise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promise.ProtoReflect.Descriptor instead.
 func (*Promise) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{38}
+	return file_rpc_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Promise) GetLife() uint64 {
@@ -3350,7 +3487,7 @@ type Refuse struct {
 
 func (x *Refuse) Reset() {
 	*x = Refuse{}
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3499,7 @@ func (x *Refuse) String() string {
 func (*Refuse) ProtoMessage() {}
 
 func (x *Refuse) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3512,7 @@ func (x *Refuse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refuse.ProtoReflect.Descriptor instead.
 func (*Refuse) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{39}
+	return file_rpc_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Refuse) GetPromised() uint64 {
@@ -3402,7 +3539,7 @@ type Fetch struct {
 
 func (x *Fetch) Reset() {
 	*x = Fetch{}
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3551,7 @@ func (x *Fetch) String() string {
 func (*Fetch) ProtoMessage() {}
 
 func (x *Fetch) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3564,7 @@ func (x *Fetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetch.ProtoReflect.Descriptor instead.
 func (*Fetch) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{40}
+	return file_rpc_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Fetch) GetAccepted() uint64 {
@@ -3457,7 +3594,7 @@ type Fetched struct {
 
 func (x *Fetched) Reset() {
 	*x = Fetched{}
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3606,7 @@ func (x *Fetched) String() string {
 func (*Fetched) ProtoMessage() {}
 
 func (x *Fetched) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3619,7 @@ func (x *Fetched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetched.ProtoReflect.Descriptor instead.
 func (*Fetched) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{41}
+	return file_rpc_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Fetched) GetAccepted() uint64 {
@@ -3533,7 +3670,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3545,7 +3682,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3558,7 +3695,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{42}
+	return file_rpc_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Sync) GetBirth() uint64 {
@@ -3606,7 +3743,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3755,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3768,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{43}
+	return file_rpc_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Append) GetFirst() uint64 {
@@ -3658,7 +3795,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3670,7 +3807,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3683,7 +3820,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{44}
+	return file_rpc_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Ack) GetLife() uint64 {
@@ -3711,7 +3848,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3723,7 +3860,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +3873,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{45}
+	return file_rpc_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Behind) GetLife() uint64 {
@@ -3769,7 +3906,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3781,7 +3918,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3794,7 +3931,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{46}
+	return file_rpc_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Check) GetRound() uint64 {
@@ -3814,7 +3951,7 @@ type Checked struct {
 
 func (x *Checked) Reset() {
 	*x = Checked{}
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3826,7 +3963,7 @@ func (x *Checked) String() string {
 func (*Checked) ProtoMessage() {}
 
 func (x *Checked) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3839,7 +3976,7 @@ func (x *Checked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checked.ProtoReflect.Descriptor instead.
 func (*Checked) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{47}
+	return file_rpc_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Checked) GetLife() uint64 {
@@ -3865,7 +4002,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3877,7 +4014,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3890,7 +4027,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{48}
+	return file_rpc_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Forget) GetTurn() uint64 {
@@ -3908,7 +4045,7 @@ type Forgot struct {
 
 func (x *Forgot) Reset() {
 	*x = Forgot{}
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3920,7 +4057,7 @@ func (x *Forgot) String() string {
 func (*Forgot) ProtoMessage() {}
 
 func (x *Forgot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3933,7 +4070,7 @@ func (x *Forgot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgot.ProtoReflect.Descriptor instead.
 func (*Forgot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{49}
+	return file_rpc_proto_rawDescGZIP(), []int{51}
 }
 
 type Transfer struct {
@@ -3949,7 +4086,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3961,7 +4098,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3974,7 +4111,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{50}
+	return file_rpc_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Transfer) GetAccepted() uint64 {
@@ -4023,7 +4160,7 @@ type Adopt struct {
 
 func (x *Adopt) Reset() {
 	*x = Adopt{}
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4035,7 +4172,7 @@ func (x *Adopt) String() string {
 func (*Adopt) ProtoMessage() {}
 
 func (x *Adopt) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4048,7 +4185,7 @@ func (x *Adopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopt.ProtoReflect.Descriptor instead.
 func (*Adopt) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{51}
+	return file_rpc_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Adopt) GetRing() uint64 {
@@ -4075,7 +4212,7 @@ type Adopted struct {
 
 func (x *Adopted) Reset() {
 	*x = Adopted{}
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4087,7 +4224,7 @@ func (x *Adopted) String() string {
 func (*Adopted) ProtoMessage() {}
 
 func (x *Adopted) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4100,7 +4237,7 @@ func (x *Adopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopted.ProtoReflect.Descriptor instead.
 func (*Adopted) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{52}
+	return file_rpc_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Adopted) GetRing() uint64 {
@@ -4132,7 +4269,7 @@ type Pull struct {
 
 func (x *Pull) Reset() {
 	*x = Pull{}
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4281,7 @@ func (x *Pull) String() string {
 func (*Pull) ProtoMessage() {}
 
 func (x *Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4294,7 @@ func (x *Pull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pull.ProtoReflect.Descriptor instead.
 func (*Pull) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{53}
+	return file_rpc_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Pull) GetRing() uint64 {
@@ -4215,7 +4352,7 @@ type Pulled struct {
 
 func (x *Pulled) Reset() {
 	*x = Pulled{}
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4227,7 +4364,7 @@ func (x *Pulled) String() string {
 func (*Pulled) ProtoMessage() {}
 
 func (x *Pulled) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4240,7 +4377,7 @@ func (x *Pulled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pulled.ProtoReflect.Descriptor instead.
 func (*Pulled) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{54}
+	return file_rpc_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Pulled) GetRing() uint64 {
@@ -4290,7 +4427,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4439,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4452,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{55}
+	return file_rpc_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Contact) GetHears() bool {
@@ -4356,7 +4493,7 @@ type RoomKey struct {
 
 func (x *RoomKey) Reset() {
 	*x = RoomKey{}
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4368,7 +4505,7 @@ func (x *RoomKey) String() string {
 func (*RoomKey) ProtoMessage() {}
 
 func (x *RoomKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4381,7 +4518,7 @@ func (x *RoomKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomKey.ProtoReflect.Descriptor instead.
 func (*RoomKey) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{56}
+	return file_rpc_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RoomKey) GetKind() string {
@@ -4408,7 +4545,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4420,7 +4557,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4433,7 +4570,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{57}
+	return file_rpc_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Position) GetEpoch() uint64 {
@@ -4460,7 +4597,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4472,7 +4609,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4622,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{58}
+	return file_rpc_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Span) GetEpoch() uint64 {
@@ -4515,7 +4652,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4664,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4677,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{59}
+	return file_rpc_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Subscriber) GetId() uint64 {
@@ -4591,7 +4728,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4603,7 +4740,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4616,7 +4753,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{60}
+	return file_rpc_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Record) GetEpoch() uint64 {
@@ -4666,7 +4803,7 @@ type Turn struct {
 
 func (x *Turn) Reset() {
 	*x = Turn{}
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4678,7 +4815,7 @@ func (x *Turn) String() string {
 func (*Turn) ProtoMessage() {}
 
 func (x *Turn) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4691,7 +4828,7 @@ func (x *Turn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turn.ProtoReflect.Descriptor instead.
 func (*Turn) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{61}
+	return file_rpc_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Turn) GetRecords() []*Record {
@@ -4738,7 +4875,7 @@ type KeyEntry struct {
 
 func (x *KeyEntry) Reset() {
 	*x = KeyEntry{}
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4887,7 @@ func (x *KeyEntry) String() string {
 func (*KeyEntry) ProtoMessage() {}
 
 func (x *KeyEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4900,7 @@ func (x *KeyEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyEntry.ProtoReflect.Descriptor instead.
 func (*KeyEntry) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{62}
+	return file_rpc_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *KeyEntry) GetSlot() uint32 {
@@ -4834,7 +4971,7 @@ type StorageChange struct {
 
 func (x *StorageChange) Reset() {
 	*x = StorageChange{}
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4846,7 +4983,7 @@ func (x *StorageChange) String() string {
 func (*StorageChange) ProtoMessage() {}
 
 func (x *StorageChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4859,7 +4996,7 @@ func (x *StorageChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageChange.ProtoReflect.Descriptor instead.
 func (*StorageChange) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{63}
+	return file_rpc_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StorageChange) GetClear() bool {
@@ -4900,7 +5037,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4912,7 +5049,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4925,7 +5062,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{64}
+	return file_rpc_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Item) GetKey() string {
@@ -4952,7 +5089,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_rpc_proto_msgTypes[65]
+	mi := &file_rpc_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4964,7 +5101,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[65]
+	mi := &file_rpc_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4977,7 +5114,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{65}
+	return file_rpc_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Alarm) GetAt() int64 {
@@ -5012,7 +5149,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_rpc_proto_msgTypes[66]
+	mi := &file_rpc_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5161,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[66]
+	mi := &file_rpc_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5174,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{66}
+	return file_rpc_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Snapshot) GetTurn() uint64 {
@@ -5119,7 +5256,7 @@ type Items struct {
 
 func (x *Items) Reset() {
 	*x = Items{}
-	mi := &file_rpc_proto_msgTypes[67]
+	mi := &file_rpc_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5268,7 @@ func (x *Items) String() string {
 func (*Items) ProtoMessage() {}
 
 func (x *Items) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[67]
+	mi := &file_rpc_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5281,7 @@ func (x *Items) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Items.ProtoReflect.Descriptor instead.
 func (*Items) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{67}
+	return file_rpc_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Items) GetItems() []*Item {
@@ -5159,7 +5296,7 @@ var File_rpc_proto protoreflect.FileDescriptor
 const file_rpc_proto_rawDesc = "" +
 	"\n" +
 	"\trpc.proto\x12\n" +
-	"parlor.rpc\"\xb6\x04\n" +
+	"parlor.rpc\"\xe8\x04\n" +
 	"\aRequest\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12/\n" +
 	"\apublish\x18\x02 \x01(\v2\x13.parlor.rpc.PublishH\x00R\apublish\x12&\n" +
@@ -5174,8 +5311,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\x04find\x18\t \x01(\v2\x14.parlor.rpc.FindRoomH\x00R\x04find\x12)\n" +
 	"\x05admit\x18\n" +
 	" \x01(\v2\x11.parlor.rpc.AdmitH\x00R\x05admit\x120\n" +
+	"\bask_node\x18\x1e \x01(\v2\x13.parlor.rpc.AskNodeH\x00R\aaskNode\x120\n" +
 	"\x06delete\x18\x14 \x01(\v2\x16.parlor.rpc.DeleteRoomH\x00R\x06deleteB\x06\n" +
-	"\x04kind\"\xdb\x03\n" +
+	"\x04kind\"\x96\x04\n" +
 	"\x06Answer\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.parlor.rpc.CodeR\x04code\x12-\n" +
 	"\arefusal\x18\x02 \x01(\v2\x13.parlor.rpc.RefusalR\arefusal\x12/\n" +
@@ -5185,7 +5323,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\ahistory\x18\x06 \x01(\v2\x13.parlor.rpc.HistoryH\x00R\ahistory\x12;\n" +
 	"\vsubscribers\x18\a \x01(\v2\x17.parlor.rpc.SubscribersH\x00R\vsubscribers\x12>\n" +
 	"\fdisconnected\x18\b \x01(\v2\x18.parlor.rpc.DisconnectedH\x00R\fdisconnected\x12-\n" +
-	"\x05found\x18\t \x01(\v2\x15.parlor.rpc.FoundRoomH\x00R\x05foundB\x06\n" +
+	"\x05found\x18\t \x01(\v2\x15.parlor.rpc.FoundRoomH\x00R\x05found\x129\n" +
+	"\vnode_answer\x18\x1e \x01(\v2\x16.parlor.rpc.NodeAnswerH\x00R\n" +
+	"nodeAnswerB\x06\n" +
 	"\x04kind\"S\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06status\x18\x01 \x01(\rR\x06status\x12\x16\n" +
@@ -5251,7 +5391,14 @@ const file_rpc_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"4\n" +
 	"\tFoundRoom\x12'\n" +
-	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\"\x0e\n" +
+	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\"7\n" +
+	"\aAskNode\x12\x18\n" +
+	"\ahandler\x18\x01 \x01(\tR\ahandler\x12\x12\n" +
+	"\x04body\x18\x02 \x01(\fR\x04body\"6\n" +
+	"\n" +
+	"NodeAnswer\x12\x12\n" +
+	"\x04body\x18\x01 \x01(\fR\x04body\x12\x14\n" +
+	"\x05error\x18\x02 \x01(\tR\x05error\"\x0e\n" +
 	"\fDescribeRoom\"\xfa\x01\n" +
 	"\vDescription\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x14\n" +
@@ -5555,7 +5702,7 @@ func file_rpc_proto_rawDescGZIP() []byte {
 }
 
 var file_rpc_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_rpc_proto_goTypes = []any{
 	(Code)(0),               // 0: parlor.rpc.Code
 	(Presence_Change)(0),    // 1: parlor.rpc.Presence.Change
@@ -5572,165 +5719,169 @@ var file_rpc_proto_goTypes = []any{
 	(*DeleteRoom)(nil),      // 12: parlor.rpc.DeleteRoom
 	(*FindRoom)(nil),        // 13: parlor.rpc.FindRoom
 	(*FoundRoom)(nil),       // 14: parlor.rpc.FoundRoom
-	(*DescribeRoom)(nil),    // 15: parlor.rpc.DescribeRoom
-	(*Description)(nil),     // 16: parlor.rpc.Description
-	(*ReadHistory)(nil),     // 17: parlor.rpc.ReadHistory
-	(*History)(nil),         // 18: parlor.rpc.History
-	(*ListSubscribers)(nil), // 19: parlor.rpc.ListSubscribers
-	(*Subscribers)(nil),     // 20: parlor.rpc.Subscribers
-	(*Disconnect)(nil),      // 21: parlor.rpc.Disconnect
-	(*Disconnected)(nil),    // 22: parlor.rpc.Disconnected
-	(*FromHub)(nil),         // 23: parlor.rpc.FromHub
-	(*Attach)(nil),          // 24: parlor.rpc.Attach
-	(*Detach)(nil),          // 25: parlor.rpc.Detach
-	(*StreamChanges)(nil),   // 26: parlor.rpc.StreamChanges
-	(*FromOwner)(nil),       // 27: parlor.rpc.FromOwner
-	(*Attached)(nil),        // 28: parlor.rpc.Attached
-	(*Messages)(nil),        // 29: parlor.rpc.Messages
-	(*Erase)(nil),           // 30: parlor.rpc.Erase
-	(*Transient)(nil),       // 31: parlor.rpc.Transient
-	(*CloseStreams)(nil),    // 32: parlor.rpc.CloseStreams
-	(*Recipients)(nil),      // 33: parlor.rpc.Recipients
-	(*Presence)(nil),        // 34: parlor.rpc.Presence
-	(*Lost)(nil),            // 35: parlor.rpc.Lost
-	(*ToReplica)(nil),       // 36: parlor.rpc.ToReplica
-	(*Replicate)(nil),       // 37: parlor.rpc.Replicate
-	(*Ballot)(nil),          // 38: parlor.rpc.Ballot
-	(*Prepare)(nil),         // 39: parlor.rpc.Prepare
-	(*Promise)(nil),         // 40: parlor.rpc.Promise
-	(*Refuse)(nil),          // 41: parlor.rpc.Refuse
-	(*Fetch)(nil),           // 42: parlor.rpc.Fetch
-	(*Fetched)(nil),         // 43: parlor.rpc.Fetched
-	(*Sync)(nil),            // 44: parlor.rpc.Sync
-	(*Append)(nil),          // 45: parlor.rpc.Append
-	(*Ack)(nil),             // 46: parlor.rpc.Ack
-	(*Behind)(nil),          // 47: parlor.rpc.Behind
-	(*Check)(nil),           // 48: parlor.rpc.Check
-	(*Checked)(nil),         // 49: parlor.rpc.Checked
-	(*Forget)(nil),          // 50: parlor.rpc.Forget
-	(*Forgot)(nil),          // 51: parlor.rpc.Forgot
-	(*Transfer)(nil),        // 52: parlor.rpc.Transfer
-	(*Adopt)(nil),           // 53: parlor.rpc.Adopt
-	(*Adopted)(nil),         // 54: parlor.rpc.Adopted
-	(*Pull)(nil),            // 55: parlor.rpc.Pull
-	(*Pulled)(nil),          // 56: parlor.rpc.Pulled
-	(*Contact)(nil),         // 57: parlor.rpc.Contact
-	(*RoomKey)(nil),         // 58: parlor.rpc.RoomKey
-	(*Position)(nil),        // 59: parlor.rpc.Position
-	(*Span)(nil),            // 60: parlor.rpc.Span
-	(*Subscriber)(nil),      // 61: parlor.rpc.Subscriber
-	(*Record)(nil),          // 62: parlor.rpc.Record
-	(*Turn)(nil),            // 63: parlor.rpc.Turn
-	(*KeyEntry)(nil),        // 64: parlor.rpc.KeyEntry
-	(*StorageChange)(nil),   // 65: parlor.rpc.StorageChange
-	(*Item)(nil),            // 66: parlor.rpc.Item
-	(*Alarm)(nil),           // 67: parlor.rpc.Alarm
-	(*Snapshot)(nil),        // 68: parlor.rpc.Snapshot
-	(*Items)(nil),           // 69: parlor.rpc.Items
+	(*AskNode)(nil),         // 15: parlor.rpc.AskNode
+	(*NodeAnswer)(nil),      // 16: parlor.rpc.NodeAnswer
+	(*DescribeRoom)(nil),    // 17: parlor.rpc.DescribeRoom
+	(*Description)(nil),     // 18: parlor.rpc.Description
+	(*ReadHistory)(nil),     // 19: parlor.rpc.ReadHistory
+	(*History)(nil),         // 20: parlor.rpc.History
+	(*ListSubscribers)(nil), // 21: parlor.rpc.ListSubscribers
+	(*Subscribers)(nil),     // 22: parlor.rpc.Subscribers
+	(*Disconnect)(nil),      // 23: parlor.rpc.Disconnect
+	(*Disconnected)(nil),    // 24: parlor.rpc.Disconnected
+	(*FromHub)(nil),         // 25: parlor.rpc.FromHub
+	(*Attach)(nil),          // 26: parlor.rpc.Attach
+	(*Detach)(nil),          // 27: parlor.rpc.Detach
+	(*StreamChanges)(nil),   // 28: parlor.rpc.StreamChanges
+	(*FromOwner)(nil),       // 29: parlor.rpc.FromOwner
+	(*Attached)(nil),        // 30: parlor.rpc.Attached
+	(*Messages)(nil),        // 31: parlor.rpc.Messages
+	(*Erase)(nil),           // 32: parlor.rpc.Erase
+	(*Transient)(nil),       // 33: parlor.rpc.Transient
+	(*CloseStreams)(nil),    // 34: parlor.rpc.CloseStreams
+	(*Recipients)(nil),      // 35: parlor.rpc.Recipients
+	(*Presence)(nil),        // 36: parlor.rpc.Presence
+	(*Lost)(nil),            // 37: parlor.rpc.Lost
+	(*ToReplica)(nil),       // 38: parlor.rpc.ToReplica
+	(*Replicate)(nil),       // 39: parlor.rpc.Replicate
+	(*Ballot)(nil),          // 40: parlor.rpc.Ballot
+	(*Prepare)(nil),         // 41: parlor.rpc.Prepare
+	(*Promise)(nil),         // 42: parlor.rpc.Promise
+	(*Refuse)(nil),          // 43: parlor.rpc.Refuse
+	(*Fetch)(nil),           // 44: parlor.rpc.Fetch
+	(*Fetched)(nil),         // 45: parlor.rpc.Fetched
+	(*Sync)(nil),            // 46: parlor.rpc.Sync
+	(*Append)(nil),          // 47: parlor.rpc.Append
+	(*Ack)(nil),             // 48: parlor.rpc.Ack
+	(*Behind)(nil),          // 49: parlor.rpc.Behind
+	(*Check)(nil),           // 50: parlor.rpc.Check
+	(*Checked)(nil),         // 51: parlor.rpc.Checked
+	(*Forget)(nil),          // 52: parlor.rpc.Forget
+	(*Forgot)(nil),          // 53: parlor.rpc.Forgot
+	(*Transfer)(nil),        // 54: parlor.rpc.Transfer
+	(*Adopt)(nil),           // 55: parlor.rpc.Adopt
+	(*Adopted)(nil),         // 56: parlor.rpc.Adopted
+	(*Pull)(nil),            // 57: parlor.rpc.Pull
+	(*Pulled)(nil),          // 58: parlor.rpc.Pulled
+	(*Contact)(nil),         // 59: parlor.rpc.Contact
+	(*RoomKey)(nil),         // 60: parlor.rpc.RoomKey
+	(*Position)(nil),        // 61: parlor.rpc.Position
+	(*Span)(nil),            // 62: parlor.rpc.Span
+	(*Subscriber)(nil),      // 63: parlor.rpc.Subscriber
+	(*Record)(nil),          // 64: parlor.rpc.Record
+	(*Turn)(nil),            // 65: parlor.rpc.Turn
+	(*KeyEntry)(nil),        // 66: parlor.rpc.KeyEntry
+	(*StorageChange)(nil),   // 67: parlor.rpc.StorageChange
+	(*Item)(nil),            // 68: parlor.rpc.Item
+	(*Alarm)(nil),           // 69: parlor.rpc.Alarm
+	(*Snapshot)(nil),        // 70: parlor.rpc.Snapshot
+	(*Items)(nil),           // 71: parlor.rpc.Items
 }
 var file_rpc_proto_depIdxs = []int32{
-	58, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
+	60, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
 	5,  // 1: parlor.rpc.Request.publish:type_name -> parlor.rpc.Publish
 	7,  // 2: parlor.rpc.Request.call:type_name -> parlor.rpc.Call
 	11, // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
-	15, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
-	17, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
-	19, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
-	21, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
+	17, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
+	19, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
+	21, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
+	23, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
 	13, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
 	10, // 9: parlor.rpc.Request.admit:type_name -> parlor.rpc.Admit
-	12, // 10: parlor.rpc.Request.delete:type_name -> parlor.rpc.DeleteRoom
-	0,  // 11: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
-	4,  // 12: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
-	6,  // 13: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
-	8,  // 14: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
-	16, // 15: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
-	18, // 16: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
-	20, // 17: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
-	22, // 18: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
-	14, // 19: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
-	59, // 20: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
-	58, // 21: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
-	9,  // 22: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
-	9,  // 23: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
-	61, // 24: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
-	58, // 25: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
-	62, // 26: parlor.rpc.History.records:type_name -> parlor.rpc.Record
-	61, // 27: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
-	58, // 28: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
-	24, // 29: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
-	25, // 30: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
-	26, // 31: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
-	59, // 32: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
-	61, // 33: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
-	58, // 34: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
-	28, // 35: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
-	29, // 36: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
-	31, // 37: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
-	32, // 38: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
-	34, // 39: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
-	35, // 40: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
-	30, // 41: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
-	60, // 42: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
-	59, // 43: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
-	62, // 44: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
-	62, // 45: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
-	33, // 46: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
-	33, // 47: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
-	1,  // 48: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
-	61, // 49: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
-	37, // 50: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
-	53, // 51: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
-	54, // 52: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
-	55, // 53: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
-	56, // 54: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
-	58, // 55: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
-	38, // 56: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
-	39, // 57: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
-	40, // 58: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
-	41, // 59: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
-	42, // 60: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
-	43, // 61: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
-	44, // 62: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
-	45, // 63: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
-	46, // 64: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
-	47, // 65: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
-	48, // 66: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
-	49, // 67: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
-	52, // 68: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
-	50, // 69: parlor.rpc.Replicate.forget:type_name -> parlor.rpc.Forget
-	51, // 70: parlor.rpc.Replicate.forgot:type_name -> parlor.rpc.Forgot
-	59, // 71: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
-	63, // 72: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
-	68, // 73: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
-	63, // 74: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
-	68, // 75: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
-	63, // 76: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
-	68, // 77: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
-	58, // 78: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
-	58, // 79: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
-	58, // 80: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
-	58, // 81: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
-	37, // 82: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
-	58, // 83: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
-	58, // 84: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
-	62, // 85: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
-	64, // 86: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
-	65, // 87: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
-	30, // 88: parlor.rpc.Turn.erase:type_name -> parlor.rpc.Erase
-	66, // 89: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
-	67, // 90: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
-	59, // 91: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
-	60, // 92: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
-	67, // 93: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
-	62, // 94: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
-	64, // 95: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
-	66, // 96: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
-	97, // [97:97] is the sub-list for method output_type
-	97, // [97:97] is the sub-list for method input_type
-	97, // [97:97] is the sub-list for extension type_name
-	97, // [97:97] is the sub-list for extension extendee
-	0,  // [0:97] is the sub-list for field type_name
+	15, // 10: parlor.rpc.Request.ask_node:type_name -> parlor.rpc.AskNode
+	12, // 11: parlor.rpc.Request.delete:type_name -> parlor.rpc.DeleteRoom
+	0,  // 12: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
+	4,  // 13: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
+	6,  // 14: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
+	8,  // 15: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
+	18, // 16: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
+	20, // 17: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
+	22, // 18: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
+	24, // 19: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
+	14, // 20: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
+	16, // 21: parlor.rpc.Answer.node_answer:type_name -> parlor.rpc.NodeAnswer
+	61, // 22: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
+	60, // 23: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
+	9,  // 24: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
+	9,  // 25: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
+	63, // 26: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
+	60, // 27: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
+	64, // 28: parlor.rpc.History.records:type_name -> parlor.rpc.Record
+	63, // 29: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
+	60, // 30: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
+	26, // 31: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
+	27, // 32: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
+	28, // 33: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
+	61, // 34: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
+	63, // 35: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
+	60, // 36: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
+	30, // 37: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
+	31, // 38: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
+	33, // 39: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
+	34, // 40: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
+	36, // 41: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
+	37, // 42: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
+	32, // 43: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
+	62, // 44: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
+	61, // 45: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
+	64, // 46: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
+	64, // 47: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
+	35, // 48: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
+	35, // 49: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
+	1,  // 50: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
+	63, // 51: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
+	39, // 52: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
+	55, // 53: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
+	56, // 54: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
+	57, // 55: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
+	58, // 56: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
+	60, // 57: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
+	40, // 58: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
+	41, // 59: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
+	42, // 60: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
+	43, // 61: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
+	44, // 62: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
+	45, // 63: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
+	46, // 64: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
+	47, // 65: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
+	48, // 66: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
+	49, // 67: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
+	50, // 68: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
+	51, // 69: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
+	54, // 70: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
+	52, // 71: parlor.rpc.Replicate.forget:type_name -> parlor.rpc.Forget
+	53, // 72: parlor.rpc.Replicate.forgot:type_name -> parlor.rpc.Forgot
+	61, // 73: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
+	65, // 74: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
+	70, // 75: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
+	65, // 76: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
+	70, // 77: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
+	65, // 78: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
+	70, // 79: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
+	60, // 80: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
+	60, // 81: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
+	60, // 82: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
+	60, // 83: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
+	39, // 84: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
+	60, // 85: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
+	60, // 86: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
+	64, // 87: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
+	66, // 88: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
+	67, // 89: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
+	32, // 90: parlor.rpc.Turn.erase:type_name -> parlor.rpc.Erase
+	68, // 91: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
+	69, // 92: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
+	61, // 93: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
+	62, // 94: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
+	69, // 95: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
+	64, // 96: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
+	66, // 97: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
+	68, // 98: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_rpc_proto_init() }
@@ -5748,6 +5899,7 @@ func file_rpc_proto_init() {
 		(*Request_Disconnect)(nil),
 		(*Request_Find)(nil),
 		(*Request_Admit)(nil),
+		(*Request_AskNode)(nil),
 		(*Request_Delete)(nil),
 	}
 	file_rpc_proto_msgTypes[1].OneofWrappers = []any{
@@ -5758,13 +5910,14 @@ func file_rpc_proto_init() {
 		(*Answer_Subscribers)(nil),
 		(*Answer_Disconnected)(nil),
 		(*Answer_Found)(nil),
+		(*Answer_NodeAnswer)(nil),
 	}
-	file_rpc_proto_msgTypes[21].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[23].OneofWrappers = []any{
 		(*FromHub_Attach)(nil),
 		(*FromHub_Detach)(nil),
 		(*FromHub_Streams)(nil),
 	}
-	file_rpc_proto_msgTypes[25].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[27].OneofWrappers = []any{
 		(*FromOwner_Attached)(nil),
 		(*FromOwner_Messages)(nil),
 		(*FromOwner_Transient)(nil),
@@ -5773,14 +5926,14 @@ func file_rpc_proto_init() {
 		(*FromOwner_Lost)(nil),
 		(*FromOwner_Erase)(nil),
 	}
-	file_rpc_proto_msgTypes[34].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[36].OneofWrappers = []any{
 		(*ToReplica_Replicate)(nil),
 		(*ToReplica_Adopt)(nil),
 		(*ToReplica_Adopted)(nil),
 		(*ToReplica_Pull)(nil),
 		(*ToReplica_Pulled)(nil),
 	}
-	file_rpc_proto_msgTypes[35].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[37].OneofWrappers = []any{
 		(*Replicate_Prepare)(nil),
 		(*Replicate_Promise)(nil),
 		(*Replicate_Refuse)(nil),
@@ -5802,7 +5955,7 @@ func file_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rpc_proto_rawDesc), len(file_rpc_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   68,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
