@@ -19,7 +19,7 @@ import (
 
 // Admin answers operators: health, readiness, metrics, profiles, and the state of any room,
 // whatever its kind. Its address must be reachable for operators only, because it asks nobody for a
-// token, except for a backup.
+// token, except for a backup, the sizes of all rooms, and a purge.
 type Admin struct {
 	server *Server
 	mux    *http.ServeMux
@@ -43,6 +43,8 @@ func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 	mux.HandleFunc("GET /rooms/{room}", checkQuery(roomParams, adminJSON(a.room)))
 	stopping, stop := context.WithCancel(context.Background())
 	mux.HandleFunc("GET /backup", checkQuery("", a.backup(stopping)))
+	mux.HandleFunc("GET /usage", checkQuery("kind prefix", a.withStorage(stopping, a.usage)))
+	mux.HandleFunc("POST /purge", checkQuery("", a.withStorage(stopping, a.purge)))
 	mux.HandleFunc("GET /debug/pprof/", checkQuery(profileParams, pprof.Index))
 	mux.Handle("GET /debug/pprof", http.RedirectHandler("/debug/pprof/", http.StatusPermanentRedirect))
 	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
@@ -91,9 +93,9 @@ func (a *Admin) serve(w http.ResponseWriter, r *http.Request) {
 	case path != clean && path != strings.TrimSuffix(clean, "/")+"/":
 		// The mux would redirect and repeat the query, which may contain a secret.
 		refuseAdmin(w, errNotFound)
-	case pattern == "":
+	case pattern == "" && path != "/purge":
 		// People easily mistake this address for the public one.
-		refuseAdmin(w, errNotFound.withMessage("This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup and /debug/pprof/. "+
+		refuseAdmin(w, errNotFound.withMessage("This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup, /usage, /purge and /debug/pprof/. "+
 			"Everything else is at "+a.server.address()+"."))
 	default:
 		a.mux.ServeHTTP(w, r)

@@ -122,6 +122,9 @@ type Config struct {
 	// if there is none. Only one call runs at a time. It has to return soon after ctx ends.
 	Backup func(ctx context.Context, w io.Writer) error
 
+	// Storage answers GET /usage and POST /purge of the admin address; nil leaves them out.
+	Storage Storage
+
 	// Logger gets messages for operators; nil discards them. Queries and bodies are never
 	// logged.
 	Logger *slog.Logger

@@ -31,6 +31,7 @@ const (
 func (n *Node) watchHealth(ctx context.Context) {
 	var suspended, unready string // the reasons; empty for none
 	var links isolation
+	var damage damageWatch
 	started := false // systemd has been notified
 	if n.cluster != nil {
 		unready = justStarted
@@ -38,7 +39,7 @@ func (n *Node) watchHealth(ctx context.Context) {
 	for {
 		t := n.trouble()
 		n.exitIfDiskHangs(t)
-		trouble := cmp.Or(t.Why, links.trouble(n))
+		trouble := cmp.Or(t.Why, damage.trouble(n), links.trouble(n))
 		if trouble != suspended {
 			n.suspend(ctx, trouble)
 			suspended = trouble
@@ -105,6 +106,8 @@ func (n *Node) unready(trouble string) string {
 	switch {
 	case n.cluster != nil && (trouble == "" || n.cluster.CutOff()):
 		return n.cluster.Unready() // it says which nodes are missing
+	case trouble == damagedTable:
+		return "This node can't work: " + trouble + ". Its log says what to do."
 	case trouble != "":
 		return "This node can't work: " + trouble + "."
 	}
@@ -138,7 +141,11 @@ func (n *Node) suspend(ctx context.Context, why string) {
 		go n.log.Info("this node works again")
 		return
 	}
-	go n.log.Error("this node can't work, so other nodes take its rooms, and its streams are closed", "why", why)
+	about := []any{"why", why}
+	if t := n.disk(); t.Why == why && t.Backlog {
+		about = append(about, "err", t.Err, "remedy", "it returns when it has caught up; if that does not happen, check its disk and the errors in this log")
+	}
+	go n.log.Error("this node can't work, so other nodes take its rooms, and its streams are closed", about...)
 	n.tasks.Go(func() { n.rooms.Drain(ctx, suspendDrain) })
 }
 
@@ -150,9 +157,9 @@ func (n *Node) watchDisk(done <-chan struct{}) {
 }
 
 // exitIfDiskHangs ends the process when writes have hung for long. It can then be restarted, and
-// other nodes notice that it has stopped.
+// other nodes notice that it has stopped. A backlog of compactions would only grow by a restart.
 func (n *Node) exitIfDiskHangs(t pebblestore.DiskTrouble) {
-	if t.For < exitAfter {
+	if t.For < exitAfter || t.Backlog {
 		return
 	}
 	err := fmt.Errorf("%s for %v", t.Why, t.For.Round(time.Second))

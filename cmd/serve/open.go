@@ -3,6 +3,7 @@ package serve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"runtime/debug"
@@ -55,7 +56,7 @@ func (n *Node) checkStore() error {
 }
 
 // openStore opens the data directory and the committer.
-func (n *Node) openStore(context.Context) error {
+func (n *Node) openStore(ctx context.Context) error {
 	store, err := pebblestore.Open(n.cfg.data, pebblestore.Config{
 		History: n.cfg.history, Histories: actors.Histories(n.program.Kinds), Sync: n.cfg.durability == fsync || n.cfg.durability == quorumFsync,
 		CacheBytes: n.memory.cache, MemTableBytes: n.memory.table,
@@ -66,6 +67,7 @@ func (n *Node) openStore(context.Context) error {
 	}
 	closed := make(chan struct{})
 	n.onClose(func() { close(closed) }) // closed last, because the disk may hang while the store closes
+	context.AfterFunc(ctx, store.Hurry)
 	n.disk = store.Trouble
 	go n.watchDisk(closed)
 	go n.watchSpace(store, closed)
@@ -90,6 +92,9 @@ func (n *Node) openStore(context.Context) error {
 // dataError says what to do about a data directory that can't be used. If another directory or
 // program is needed, it returns an error about the setting.
 func (n *Node) dataError(err error) error {
+	if errors.Is(err, persistence.ErrCorrupt) {
+		return fmt.Errorf("%s is damaged: %s (%w)", n.cfg.data, n.damageRemedy(), err)
+	}
 	for _, sort := range []struct {
 		err    error
 		remedy string
@@ -130,7 +135,7 @@ func (n *Node) configureRooms() actors.Config {
 	cfg.History, cfg.Update, cfg.Heartbeat, cfg.Idle = c.history, c.update, c.heartbeat, c.idle
 	cfg.MaxMessage, cfg.QueueMessages, cfg.QueueBytes = c.maxMessage, c.queueMessages, c.queueBytes
 	cfg.Memory, cfg.Guard = n.memory.rooms, n.memory.guard
-	cfg.Kinds = n.program.Kinds
+	cfg.Kinds, cfg.NodeHandlers = n.program.Kinds, n.nodeHandlers()
 	n.withSinks(&cfg)
 	cfg.Logger, cfg.Registerer = n.log, n.registry
 	for _, p := range []fanout.Policy{fanout.Close, fanout.Gap, fanout.Latest} {
@@ -150,6 +155,7 @@ func (n *Node) configureHTTP() httpfront.Config {
 	n.cfg.access.apply(&cfg)
 	cfg.DefaultKind, cfg.Guard = n.program.DefaultKind, n.memory.guard
 	cfg.Kafka, cfg.Backup = n.kafkaStatus, n.writeBackup
+	cfg.Storage = storage{n}
 	cfg.Logger, cfg.Registry = n.log, n.registry
 	return cfg
 }

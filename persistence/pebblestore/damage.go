@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -91,4 +93,27 @@ func checkTable(fsys vfs.FS, path string, opts sstable.ReaderOptions) error {
 		return errors.Join(err, readable.Close())
 	}
 	return errors.Join(r.ValidateBlockChecksums(), r.Close())
+}
+
+// asDamage adds persistence.ErrCorrupt to an error with which the files of a store were refused.
+// Pebble reports a file that is missing, too short or malformed in many ways. So everything is damage
+// except what the operating system says about the directory, such as a lack of rights or space.
+func asDamage(err error) error {
+	errno, ofSystem := errors.AsType[syscall.Errno](err)
+	if errors.Is(err, fs.ErrPermission) || ofSystem && errno != syscall.EIO && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, err)
+}
+
+// checkManifest refuses tables without a manifest. Pebble would begin a new store and remove them.
+func (s *Store) checkManifest() error {
+	if !errors.Is(checkExists(s.cfg.FS, s.dir), fs.ErrNotExist) {
+		return nil
+	}
+	tables, err := s.list(tableFiles)
+	if len(tables) > 0 {
+		return fmt.Errorf("there are tables, but no manifest that lists them: %w", persistence.ErrCorrupt)
+	}
+	return err
 }

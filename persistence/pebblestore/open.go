@@ -76,9 +76,12 @@ func (s *Store) openLocked() error {
 	if err := checkPebbleFormat(s.cfg.FS, s.dir); err != nil {
 		return err
 	}
+	if err := s.checkManifest(); err != nil {
+		return err
+	}
 	end, err := lastClose(s.cfg.FS, s.dir)
 	if err != nil {
-		return err
+		return asDamage(err)
 	}
 	opts := s.cfg.options(s.lock, s.fatal, s.disk)
 	s.files = opts.FS.(*files)
@@ -86,7 +89,7 @@ func (s *Store) openLocked() error {
 		return err
 	}
 	if s.db, err = pebble.Open(s.dir, opts); err != nil {
-		return asCorrupt(err)
+		return asDamage(err)
 	}
 	if s.cfg.draft != nil {
 		if err := s.cfg.draft.begin(s); err != nil {
