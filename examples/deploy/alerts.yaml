@@ -84,6 +84,25 @@ groups:
             Look for other programs that write to the disk (iostat -x 5), and for errors of the disk in the kernel's
             log. Every publish waits for the disks of most replicas.
 
+      - alert: ParlorStoreDamaged
+        expr: parlor_store_damaged_tables > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A table in the data directory of {{ $labels.instance }} is damaged."
+          action: >-
+            In a cluster whose other nodes work, stop this node, empty its data directory and start it. A single server
+            needs a backup: see "A damaged store" in persistence/space.md. Check the disk and the memory of the machine.
+
+      - alert: ParlorWritesBlocked
+        expr: parlor_store_blocked_seconds > 5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has not been able to write for {{ $value | humanizeDuration }}."
+          action: >-
+            Its log says why. If tables are merged too slowly, it returns by itself, but needs a faster disk or less load.
+            If merging fails, replace the disk. Other nodes have its rooms meanwhile.
+
       - alert: ParlorDeliveriesDropped
         expr: increase(parlor_sinks_dropped_total[10m]) > 0
         labels: {severity: critical}

@@ -14,6 +14,8 @@ tests:
       - {series: 'parlor_remote_messages_relayed_total{job="parlor", instance="n1"}', values: 7x2000}
       - {series: 'parlor_store_disk_size_bytes{job="parlor", instance="n1"}', values: 100x2000}
       - {series: 'parlor_store_disk_free_bytes{job="parlor", instance="n1"}', values: 50x2000}
+      - {series: 'parlor_store_damaged_tables{job="parlor", instance="n1"}', values: 0x2000}
+      - {series: 'parlor_store_blocked_seconds{job="parlor", instance="n1"}', values: 1x2000}
       - {series: 'parlor_commit_seconds_sum{job="parlor", instance="n1"}', values: 0+1x2000}
       - {series: 'parlor_commit_seconds_count{job="parlor", instance="n1"}', values: 0+600x2000}
       - {series: 'parlor_sinks_dropped_total{job="parlor", instance="n1", sink="hooks"}', values: 3x2000}
@@ -38,6 +40,8 @@ tests:
       - {series: 'parlor_remote_messages_relayed_total{job="parlor", instance="n1"}', values: 0+7x2000}
       - {series: 'parlor_store_disk_size_bytes{job="parlor", instance="n1"}', values: 100x2000}
       - {series: 'parlor_store_disk_free_bytes{job="parlor", instance="n1"}', values: 9x2000}
+      - {series: 'parlor_store_damaged_tables{job="parlor", instance="n1"}', values: 1x2000}
+      - {series: 'parlor_store_blocked_seconds{job="parlor", instance="n1"}', values: 0+60x2000}
       - {series: 'parlor_commit_seconds_sum{job="parlor", instance="n1"}', values: 0+30x2000}
       - {series: 'parlor_commit_seconds_count{job="parlor", instance="n1"}', values: 0+60x2000}
       - {series: 'parlor_sinks_dropped_total{job="parlor", instance="n1", sink="hooks"}', values: 0+3x2000}
@@ -60,6 +64,8 @@ tests:
           - {labels: '{alertname="ParlorLinkBroken"}', value: 1}
           - {labels: '{alertname="ParlorDiskFull"}', value: 1}
           - {labels: '{alertname="ParlorDiskSlow"}', value: 1}
+          - {labels: '{alertname="ParlorStoreDamaged"}', value: 1}
+          - {labels: '{alertname="ParlorWritesBlocked"}', value: 1}
           - {labels: '{alertname="ParlorDeliveriesDropped"}', value: 1}
           - {labels: '{alertname="ParlorMemoryFull"}', value: 1}
           - {labels: '{alertname="ParlorStreamsAtLimit"}', value: 1}
