@@ -12,7 +12,8 @@ import (
 
 const roomsAbout = `Lists the rooms that are awake at a server. A room that is not used for some
 time (--idle of parlor serve) sleeps: it keeps its messages, and wakes up when a
-client connects or publishes.`
+client connects or publishes. parlor usage --all lists all rooms of the cluster,
+also those that sleep, with their sizes.`
 
 func runRooms(ctx context.Context, args []string, p process) error {
 	fs := newClientFlags("parlor rooms", "[FLAGS]", roomsAbout)
@@ -49,7 +50,7 @@ func runRooms(ctx context.Context, args []string, p process) error {
 		return err
 	}
 	if !found {
-		fmt.Fprintln(p.stderr, "parlor rooms: no such room is awake; sleeping rooms keep their messages")
+		fmt.Fprintln(p.stderr, "parlor rooms: no such room is awake; sleeping rooms keep their messages, and parlor usage lists them")
 	}
 	return tw.Flush()
 }

@@ -97,7 +97,9 @@ type usageRow struct {
 func (r *usageRow) add(u httpfront.Usage) {
 	r.Deleted = u.Deleted && (r.Count == 0 || r.Deleted)
 	r.Damaged = r.Damaged || u.Damaged
-	r.Count++
+	if u.Kind != durable.KindName || !strings.HasPrefix(u.Room, "~~") { // the others are no streams
+		r.Count++
+	}
 	r.Bytes += u.Bytes
 	r.Messages += u.Messages
 	r.Values += u.Values
@@ -168,7 +170,7 @@ func (r *usageReport) groupOf(name string) string {
 
 func (r *usageReport) endGroup() error {
 	switch {
-	case r.group.Count == 0:
+	case r.group.Name == "":
 	case r.all:
 		return r.print(r.group)
 	default:
@@ -191,7 +193,6 @@ func (r *usageReport) finish() error {
 		err = cmp.Or(err, r.print(row))
 	}
 	if !r.json && len(r.kinds) > 0 {
-		fmt.Fprintln(r.table, "\t\t\t\t\t")
 		for _, sum := range r.kinds {
 			sum.Name, sum.Deleted = sum.Name+" (sum)", false
 			err = cmp.Or(err, r.print(sum))

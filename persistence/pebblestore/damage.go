@@ -103,7 +103,7 @@ func asDamage(err error) error {
 	if errors.Is(err, fs.ErrPermission) || ofSystem && errno != syscall.EIO && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, err)
+	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, firstLine{err})
 }
 
 // checkManifest refuses tables without a manifest. Pebble would begin a new store and remove them.

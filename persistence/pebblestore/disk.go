@@ -47,6 +47,8 @@ type disk struct {
 	// These are called after a flush or a compaction, and after the damaged tables have changed.
 	tablesChanged, damageChanged func()
 
+	onFailure atomic.Pointer[context.CancelCauseFunc] // gets the errors of background work; may be nil
+
 	manifest  atomic.Uint64 // number of the current one
 	manifests atomic.Uint64 // how many were begun
 
@@ -117,6 +119,9 @@ func (d *disk) onSlow(info pebble.DiskSlowInfo) {
 // trace, which is not logged.
 func (d *disk) onBackgroundError(err error) {
 	d.metrics.backgroundErrors.Inc()
+	if cancel := d.onFailure.Load(); cancel != nil {
+		(*cancel)(err)
+	}
 	failures, message := &d.failing, "tables can't be written or merged"
 	if isFull(err) {
 		failures, message = &d.full, "the disk takes no more data, and the store waits for it; free some space"
@@ -125,7 +130,7 @@ func (d *disk) onBackgroundError(err error) {
 	due := failures.add(err)
 	d.mu.Unlock()
 	if due {
-		d.log.Error(message, "err", err.Error())
+		d.log.Error(message, "err", firstLine{err}.Error())
 	}
 }
 

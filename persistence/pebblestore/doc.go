@@ -29,10 +29,19 @@
 //   - before one of its rooms is read, or gets a write that does not fit the journal (fitsJournal),
 //   - in Close, and in Open after a crash.
 //
+// # Deleted data
+//
+// A deletion only hides data, and Pebble rewrites tables only when enough new data has arrived. So
+// each commit notes what it removes (removals), and some seconds later the store does two things:
+//
+//   - It reclaims space: it rewrites the tables from which so much was removed that this pays.
+//   - It sweeps, if its budget allows that: it removes all deleted data, however little, from tables,
+//     logs and the manifest. Purge sweeps at once.
+//
 // # Failures
 //
 // After a failed write or fsync, it is unknown what the disk holds. Then the store calls
-// Config.Fatal, which ends the process.
+// Config.Fatal, which ends the process. A damaged table does not stop the store: see Store.Damage.
 //
 // # Writes that were lost without a trace
 //

@@ -89,3 +89,6 @@ var AfterSweep = afterSweep
 
 // MaxBacklog is how many layers of tables make commits wait.
 const MaxBacklog = maxBacklog
+
+// Layers returns how many layers of tables wait for compaction.
+func (s *Store) Layers() int { return int(s.db.Metrics().Levels[0].Sublevels) }

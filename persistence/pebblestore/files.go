@@ -3,6 +3,7 @@ package pebblestore
 import (
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 
@@ -76,6 +77,13 @@ func (f *files) retireLogs() uint64 {
 	defer f.mu.Unlock()
 	f.retired = f.newest
 	return f.retired
+}
+
+// close ends the goroutine that watches for a slow disk. Pebble does that only after it was opened.
+func (f *files) close() {
+	if watched, ok := f.FS.(io.Closer); ok {
+		_ = watched.Close()
+	}
 }
 
 // Unwrap implements vfs.FS.

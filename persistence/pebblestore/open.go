@@ -89,6 +89,7 @@ func (s *Store) openLocked() error {
 		return err
 	}
 	if s.db, err = pebble.Open(s.dir, opts); err != nil {
+		s.files.close()
 		return asDamage(err)
 	}
 	if s.cfg.draft != nil {

@@ -95,7 +95,15 @@ func (s *Store) compact(ctx context.Context, lower, upper []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return asCorrupt(s.db.Compact(ctx, lower, upper, false))
+	// If one of Pebble's own compactions fails again and again, this one would never get its turn.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s.disk.onFailure.Store(&cancel)
+	err := s.db.Compact(ctx, lower, upper, false)
+	if errors.Is(err, context.Canceled) {
+		err = context.Cause(ctx)
+	}
+	return asCorrupt(err)
 }
 
 // keyAfter returns the lowest key that is higher than key.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -153,5 +154,15 @@ func asCorrupt(err error) error {
 	if err == nil || !pebble.IsCorruptionError(err) {
 		return err
 	}
-	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, err)
+	return fmt.Errorf("%w: %w", persistence.ErrCorrupt, firstLine{err})
 }
+
+// firstLine is an error of Pebble without its further lines, which mean nothing to an operator.
+type firstLine struct{ error }
+
+func (e firstLine) Error() string {
+	line, _, _ := strings.Cut(e.error.Error(), "\n")
+	return line
+}
+
+func (e firstLine) Unwrap() error { return e.error }

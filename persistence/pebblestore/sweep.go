@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -118,9 +119,6 @@ func (s *Store) tidy() {
 		return // whoever has the token sets the timer again
 	}
 	err := s.withToken(func() error {
-		if damage := s.Damage(); damage != nil {
-			return damage
-		}
 		if err := s.reclaim(w.ctx); err != nil || !s.sweepDue() {
 			return err
 		}
@@ -145,7 +143,7 @@ func (s *Store) withToken(rewrite func() error) (err error) {
 		err = errors.Join(err, s.planNextLocked(err != nil))
 		<-w.running
 	}()
-	if err := s.failure(); err != nil {
+	if err := cmp.Or(s.failure(), s.Damage()); err != nil {
 		return err
 	}
 	s.files.spareSpace.Store(true)
