@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
@@ -105,5 +106,16 @@ func TestBackupsTakeTurns(t *testing.T) {
 	<-begun
 	if status, body, _ := getBackup(t, addr, ""); status != 503 {
 		t.Errorf("a second backup: %d %s, want 503", status, body)
+	}
+}
+
+// TestBackupThatIsRefused checks that the client gets the reason.
+func TestBackupThatIsRefused(t *testing.T) {
+	srv, _ := start(t, &fakeRooms{}, backupOf(func(ctx context.Context, _ io.Writer) error {
+		return httpfront.RefuseBackup("The span is " + httpfront.BackupSpan(ctx).String() + ".")
+	}))
+	status, body, err := getBackup(t, startAdmin(t, srv, nil), "")
+	if status != 503 || err != nil || !strings.Contains(body, `"stale_node","message":"The span is 1h0m0s."`) {
+		t.Errorf("got %d %s, error %v", status, body, err)
 	}
 }

@@ -66,6 +66,10 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 		return readInherited(ctx, s, w, r)
 	case locatePath:
 		return answerLocate(ctx, s, w, r)
+	case idPath:
+		return answerID(s, w)
+	case itemsPath:
+		return answerItems(ctx, s, w, r)
 	case forkPath:
 		return withJSON(r, func(q forkRequest) error { return addFork(ctx, s, w, q) })
 	case storePartPath:

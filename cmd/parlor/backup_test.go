@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -80,5 +81,38 @@ func TestRecoverNeedsCluster(t *testing.T) {
 	}
 	if got := parlor(t, []string{"inspect", data}); got.code != cli.ExitOK || !strings.Contains(got.stdout, "after 0 others") {
 		t.Errorf("after the refusal: %+v, want the same life", got)
+	}
+}
+
+// TestBackupOfDamagedStore checks that the sound rooms are saved, and that neither command reports success.
+func TestBackupOfDamagedStore(t *testing.T) {
+	rooms := make(map[string]int)
+	for i := range 300 {
+		rooms[fmt.Sprint("room", i)] = 3
+	}
+	data, file := fill(t, rooms), filepath.Join(t.TempDir(), "saved.tar")
+	tables, _ := filepath.Glob(filepath.Join(data, "*.sst")) // the pattern is valid
+	for _, path := range tables {
+		if table, err := os.ReadFile(path); err == nil && len(table) > 10_000 {
+			table[len(table)*4/5] ^= 1
+			if err := os.WriteFile(path, table, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	got := parlor(t, []string{"backup", "--data", data, file})
+	named := strings.Count(got.stderr, `room "room/room`)
+	if got.code != cli.ExitFailure || named == 0 || named > 100 || !strings.Contains(got.stderr, "has the sound rooms") {
+		t.Fatalf("backup names %d rooms: %+v", named, got)
+	}
+	for flag, code := range map[string]int{"--partial=false": cli.ExitFailure, "--partial": cli.ExitOK} {
+		to := filepath.Join(t.TempDir(), "new")
+		got := parlor(t, []string{"restore", flag, "--data", to, file})
+		if got.code != code || strings.Count(got.stdout, `room "room/room`) != named {
+			t.Errorf("restore %s: %+v", flag, got)
+		}
+		if got := parlor(t, []string{"inspect", to, "--rooms"}); strings.Count(got.stdout, "room\troom") < len(rooms)-named {
+			t.Errorf("after restore %s: %+v", flag, got)
+		}
 	}
 }

@@ -8,7 +8,10 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/parlor-sse/parlor/actors/durable"
 	"github.com/parlor-sse/parlor/cluster"
+	"github.com/parlor-sse/parlor/cmd/internal/backups"
+	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/backup"
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
@@ -29,11 +32,11 @@ type stopped struct {
 
 // openStopped starts a backup of the directory. The caller must close it.
 func openStopped(ctx context.Context, dir string, p process) (io.ReadCloser, error) {
-	store, err := pebblestore.OpenReadOnly(dir, storeConfig(p))
+	store, err := pebblestore.OpenForBackup(dir, storeConfig(p))
 	if err != nil {
 		return nil, err
 	}
-	h, err := stoppedHeader(dir)
+	h, err := stoppedHeader(dir, store)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
@@ -42,7 +45,7 @@ func openStopped(ctx context.Context, dir string, p process) (io.ReadCloser, err
 	s := &stopped{PipeReader: r, cancel: cancel, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)
-		_ = w.CloseWithError(errors.Join(store.WriteBackup(ctx, w, h), store.Close()))
+		_ = w.CloseWithError(errors.Join(store.WriteBackupWith(ctx, w, h, &durable.Backup{Store: store}), store.Close()))
 	}()
 	return s, nil
 }
@@ -55,15 +58,27 @@ func (s *stopped) Close() error {
 	return err
 }
 
-// stoppedHeader returns the header for a backup of the directory.
-func stoppedHeader(dir string) (backup.Header, error) {
+// stoppedHeader returns the header for a backup of the directory. It refuses the empty directory of a node
+// that has not joined its cluster.
+func stoppedHeader(dir string, store *pebblestore.Inspection) (backup.Header, error) {
 	past, err := cluster.ReadPast(dir)
 	if err != nil || past == nil {
 		return backup.NewHeader(version(), "stopped"), err
 	}
 	h := backup.NewHeader(version(), past.Node)
 	if v := past.View; v != nil {
-		h.Cluster = &backup.Cluster{ID: v.Cluster, Replicas: v.Replicas, Holders: v.Holders()}
+		me := v.Ring().Member(past.Node)
+		h.Cluster = backups.Describe(v)
+		h.Cluster.Copying = me != nil && me.State == cluster.StateLearner
+		return h, nil
+	}
+	empty := true
+	err = store.Rooms(persistence.RoomKey{}, func(persistence.RoomKey, persistence.Position) bool {
+		empty = false
+		return false
+	})
+	if empty && err == nil {
+		return h, fmt.Errorf("%s has no rooms, because node %s had not joined its cluster yet: back up the other nodes", dir, past.Node)
 	}
 	return h, nil
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/actors/durable"
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 	"github.com/parlor-sse/parlor/persistence"
@@ -22,9 +24,9 @@ three or three of five. Stop the remaining nodes, and run this command on one of
 them. If there are others, make copies of their data with parlor backup --data,
 and pass these copies as BACKUP.
 
-Without --yes the command changes nothing, and says what would be lost. The
-remaining messages keep their ids. If the nodes are not lost but only stopped,
-just start them.`
+Without --yes the command changes nothing, and says what would be lost. That
+includes the durable streams that are lost or have holes. The remaining messages
+keep their ids. If the nodes are not lost but only stopped, just start them.`
 
 const recoverExamples = `parlor recover --data /var/lib/parlor
 parlor recover --data /var/lib/parlor --yes
@@ -57,10 +59,59 @@ func runRecover(ctx context.Context, args []string, p process) error {
 		loss.print(p.stdout)
 	}
 	if !*yes {
+		if err := previewStreams(ctx, *data, sources, p, progress); err != nil {
+			return err
+		}
 		fmt.Fprintln(p.stdout, "\nNothing was changed. To restore the cluster, run the command again with --yes.")
 		return nil
 	}
 	return recoverNode(ctx, *data, sources, p, progress)
+}
+
+// previewName is a folder in the data directory in which recover unpacks the backups to look at them.
+const previewName = "parlor-preview"
+
+// previewStreams prints what the durable streams would lack after a recovery.
+func previewStreams(ctx context.Context, data string, sources []source, p process, progress *progress) (err error) {
+	own, err := pebblestore.OpenReadOnly(data, storeConfig(p))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, own.Close()) }()
+	var found findings
+	streams := &durable.Restore{Store: own, Lacking: true}
+	if len(sources) > 0 {
+		dir := filepath.Join(data, previewName)
+		if err := os.RemoveAll(dir); err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		others, err := pebblestore.Restore(ctx, dir, storeConfig(p), sources[0].Reader)
+		if err != nil {
+			return fmt.Errorf("%s: %w", sources[0].name, err)
+		}
+		defer others.Discard()
+		for i, s := range sources[1:] {
+			if _, err := mergeSource(ctx, others, s, filepath.Join(others.Folder(), strconv.Itoa(i+2)), p); err != nil {
+				return err
+			}
+		}
+		found, streams.Store = damageOf(sources, nil), pebblestore.Union{A: own, B: others.Inspection()}
+	}
+	if found.streams, err = streams.Check(ctx); err != nil {
+		return err
+	}
+	progress.done()
+	found.printAfterRecovery(p.stdout)
+	return nil
+}
+
+func (f findings) printAfterRecovery(w io.Writer) {
+	fmt.Fprintln(w)
+	f.print(w)
+	if !slices.ContainsFunc(f.streams, func(s durable.Finding) bool { return s.Loss }) {
+		fmt.Fprintln(w, "No durable stream that is left has a hole.")
+	}
 }
 
 // recoverNode turns the data directory into that of a node that was never in a cluster.
@@ -78,6 +129,11 @@ func recoverNode(ctx context.Context, data string, sources []source, p process, 
 		fmt.Fprintf(p.stdout, "\n%s: %s; %d of them were missing here, and %d had newer messages.\n",
 			s.name, countOf(found.Rooms, "room"), found.Added, found.Newer)
 	}
+	found, err := checkDraft(ctx, draft, sources, &durable.Restore{Lacking: true})
+	if err := errors.Join(err, os.RemoveAll(filepath.Join(data, previewName))); err != nil {
+		return errors.Join(err, draft.Discard())
+	}
+	found.printAfterRecovery(p.stdout)
 	kept, err := cluster.Detach(data)
 	if err != nil {
 		return errors.Join(err, draft.Discard())

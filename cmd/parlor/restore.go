@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/cmd/internal/backups"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 	"github.com/parlor-sse/parlor/persistence/backup"
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
@@ -21,7 +22,11 @@ several nodes of a cluster, it uses the newest state of each room.
 
 Each room begins a new epoch: old messages keep their ids, and new ones never
 get the same. A client that has received newer messages than the backup has gets
-the event reset. The directory must be empty or missing.`
+the event reset. The directory must be empty or missing.
+
+Each durable stream is checked against its parts. Streams with holes and damaged
+rooms are listed. The directory is then made all the same, and the command exits
+with 1, unless --partial is given.`
 
 const restoreExamples = `parlor restore --data ./parlor-data backups/parlor-n1-20260102T030000Z.tar
 parlor restore --data ./parlor-data n1.tar n2.tar n3.tar
@@ -31,7 +36,7 @@ func runRestore(ctx context.Context, args []string, p process) error {
 	fs := cli.NewFlagSet("parlor restore", "[FLAGS] BACKUP...", restoreAbout)
 	fs.Examples = restoreExamples
 	data := fs.String("data", "./parlor-data", "`DIR`: data directory to create")
-	partial := fs.Bool("partial", false, "restore the rooms in the backups, even if others are missing because some nodes have no backup")
+	partial := fs.Bool("partial", false, "accept that rooms or parts of streams are missing, because some nodes have no backup or a damaged one")
 	names, err := fs.Parse(args, 1, 64, p.stdout)
 	if err != nil {
 		return err
@@ -43,7 +48,7 @@ func runRestore(ctx context.Context, args []string, p process) error {
 		return err
 	}
 	defer closeSources(sources)
-	note, err := checkSources(sources, *partial)
+	cover, note, err := checkSources(sources, *partial)
 	if err != nil {
 		return err
 	}
@@ -53,11 +58,19 @@ func runRestore(ctx context.Context, args []string, p process) error {
 	} else if err != nil {
 		return err
 	}
+	streams := &durable.Restore{Draft: draft, Lacking: cover.Needed > 0}
+	if !*partial && len(sources) > 1 { // otherwise the operator wants all that is left
+		streams.Began, streams.Replicas, draft.OnChoice = cover.Began, cover.Copies, streams.Choice
+	}
 	for i, s := range sources[1:] {
 		dir := filepath.Join(draft.Folder(), strconv.Itoa(i+2))
 		if _, err := mergeSource(ctx, draft, s, dir, p); err != nil {
 			return errors.Join(err, draft.Discard())
 		}
+	}
+	found, err := checkDraft(ctx, draft, sources, streams)
+	if err != nil {
+		return errors.Join(err, draft.Discard())
 	}
 	done, err := draft.Finish()
 	if err != nil {
@@ -66,10 +79,27 @@ func runRestore(ctx context.Context, args []string, p process) error {
 	progress.done()
 	fmt.Fprintf(p.stdout, "Restored %s to %s in %v. New messages are in epoch %d.\n%s",
 		countOf(done.Rooms, "room"), *data, time.Since(begun).Round(time.Millisecond), done.Life.Epoch, note)
+	found.print(p.stdout)
 	if sources[0].Header().Cluster != nil {
 		fmt.Fprint(p.stdout, howToStartCluster)
+	} else if done.Rooms == 0 {
+		fmt.Fprintln(p.stdout, "The backup is empty. If it is from a node of a cluster, restore those of the other nodes instead.")
+	}
+	if !*partial && (found.losses() > 0 || found.unknown > 0 && !restSuffices(sources)) {
+		return fmt.Errorf("the backups lack what is listed above: %s has all the rest and can be used; --partial accepts such a result", *data)
 	}
 	return nil
+}
+
+// restSuffices reports whether nothing would be missing without the sources that can't name all that they lack.
+func restSuffices(sources []source) bool {
+	var sound []backup.Header
+	for _, s := range sources {
+		if !s.Damage().Unknown {
+			sound = append(sound, s.Header())
+		}
+	}
+	return len(sound) > 0 && backups.Cover(sound).Newest
 }
 
 // countOf returns a number with a word, which gets an s if necessary.
@@ -84,34 +114,23 @@ func countOf(n int, word string) string {
 const howToStartCluster = "Start all nodes as before. The others need empty data directories, and copy the rooms.\n"
 
 // checkSources refuses backups of different clusters, and missing backups unless partial is set. It
-// returns a note about what may be missing.
-func checkSources(sources []source, partial bool) (note string, err error) {
-	var headers []backup.Header
+// returns how much of the cluster they have, and a note about what may be missing.
+func checkSources(sources []source, partial bool) (c backups.Coverage, note string, err error) {
+	headers := make([]backup.Header, len(sources))
 	for i, s := range sources {
-		h := s.Header()
-		headers = append(headers, h)
-		first := headers[0].Cluster
-		if i > 0 && (h.Cluster == nil || first == nil || h.Cluster.ID != first.ID) {
-			return "", cli.Usagef("%s and %s are backups of different clusters: restore only one of them", sources[0].name, s.name)
+		if headers[i] = s.Header(); i > 0 && !sameCluster(headers[0], headers[i]) {
+			return c, "", cli.Usagef("%s and %s are backups of different clusters: restore only one of them", sources[0].name, s.name)
 		}
 	}
-	c := headers[0].Cluster
-	if c == nil {
-		return "", nil
+	c = backups.Cover(headers)
+	switch lacking := printable(strings.Join(c.Missing, ", ")); {
+	case c.Needed > 0 && !partial:
+		err = cli.Usagef("some rooms were only on %s, and are missing in these backups: add a backup of %d of these nodes, or use --partial to restore the other rooms",
+			lacking, c.Needed)
+	case c.Needed > 0:
+		note = "Rooms that were only on " + lacking + " are missing.\n"
+	case !c.Newest:
+		note = "Messages from the moments before the backup may be missing, because there is no backup of\n" + lacking + ".\n"
 	}
-	missing := slices.DeleteFunc(slices.Clone(c.Holders), func(name string) bool {
-		return slices.ContainsFunc(headers, func(h backup.Header) bool { return h.Node == name })
-	})
-	replicas := min(c.Replicas, len(c.Holders))
-	tolerated := replicas / 2 // most replicas have every message, so at least one of them is in a backup
-	switch lacking := strings.Join(missing, ", "); {
-	case len(missing) >= replicas && !partial:
-		return "", cli.Usagef("some rooms were only on %s, and are missing in these backups: add a backup of %d of these nodes, or use --partial to restore the other rooms",
-			lacking, len(missing)-replicas+1)
-	case len(missing) >= replicas:
-		return "Rooms that were only on " + lacking + " are missing.\n", nil
-	case len(missing) > tolerated:
-		return "Messages from the moments before the backup may be missing, because there is no backup of\n" + lacking + ".\n", nil
-	}
-	return "", nil
+	return c, note, err
 }

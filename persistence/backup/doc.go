@@ -4,6 +4,7 @@
 //
 //	parlor-backup.json       a Header: which store it is from, and when it was made
 //	00000001.zst, …          keys and values of the store, in the order of the keys
+//	damage.json              a Damage, only if the backup lacks something; older releases refuse it
 //	end.json                 a Summary, to check that nothing is missing
 //
 // The numbered entries are compressed with zstd. Unpacked, each entry is a sequence of

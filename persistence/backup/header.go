@@ -25,7 +25,7 @@ type Header struct {
 
 // NewHeader returns the header of a backup that begins now.
 func NewHeader(program, node string) Header {
-	return Header{Created: time.Now().UTC().Truncate(time.Second), Program: program, Node: node}
+	return Header{Created: time.Now().UTC().Truncate(time.Millisecond), Program: program, Node: node}
 }
 
 // Store describes the store that was copied.
@@ -40,7 +40,22 @@ type Cluster struct {
 	ID       string   `json:"id"`
 	Replicas int      `json:"replicas"` // number of replicas of each room
 	Holders  []string `json:"holders"`  // nodes that hold rooms
+
+	Earlier [][]string `json:"earlier,omitempty"` // the holders of earlier rings, from which rooms are still moving
+	Awaited []string   `json:"awaited,omitempty"` // absent nodes that may have the only replicas of some rooms
+	Copying bool       `json:"copying,omitempty"` // the node did not have its rooms yet
 }
+
+// Damage says what a backup lacks. Each of its rooms that is not named here is whole, unless a remark says
+// otherwise.
+type Damage struct {
+	Rooms   []persistence.RoomKey `json:"rooms,omitempty"`   // their messages or stored values could not all be read
+	Remarks []string              `json:"remarks,omitempty"` // sentences about what can't be told room by room
+	Unknown bool                  `json:"unknown,omitempty"` // rooms that are not named may be missing, or older than they should be
+}
+
+// IsZero reports whether nothing is lacking.
+func (d Damage) IsZero() bool { return len(d.Rooms) == 0 && len(d.Remarks) == 0 && !d.Unknown }
 
 // Summary says how much data a backup contains. A Reader compares it with what it has read.
 type Summary struct {
@@ -59,6 +74,7 @@ var (
 
 const (
 	headerName = "parlor-backup.json"
+	damageName = "damage.json"
 	endName    = "end.json"
 
 	// sumRecord is the PAX record with the checksum of an entry.

@@ -23,6 +23,7 @@ type Reader struct {
 	pairs  []byte // the unpacked keys and values of the entry; its memory is reused
 	rest   []byte // the part of pairs that Next has not returned yet
 	sum    Summary
+	damage Damage
 	ended  bool
 }
 
@@ -51,6 +52,9 @@ func NewReader(r io.Reader) (*Reader, error) {
 
 // Header returns the header of the backup.
 func (r *Reader) Header() Header { return r.header }
+
+// Damage returns what the backup lacks. It is known after Next has returned io.EOF.
+func (r *Reader) Damage() Damage { return r.damage }
 
 // Next returns the next key and its value. Both are valid until the next call. After the last key,
 // the error is io.EOF if the backup is complete, and otherwise ErrDamaged.
@@ -84,8 +88,14 @@ func (r *Reader) nextEntry() error {
 	if err := r.entry(); err != nil {
 		return err
 	}
-	if r.name == endName {
+	switch r.name {
+	case endName:
 		return r.end()
+	case damageName:
+		if err := json.Unmarshal(r.packed, &r.damage); err != nil {
+			return r.damaged(err)
+		}
+		return nil
 	}
 	if want := entryName(r.sum.Entries + 1); r.name != want {
 		return r.damaged(fmt.Errorf("%s was expected here", want))

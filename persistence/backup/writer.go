@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -56,9 +57,17 @@ func (w *Writer) flush() error {
 }
 
 // Close completes the backup. Without Close, the backup is incomplete, and a Reader refuses it.
-func (w *Writer) Close() error {
+func (w *Writer) Close() error { return w.CloseWith(Damage{}) }
+
+// CloseWith is Close for a backup that may lack something.
+func (w *Writer) CloseWith(d Damage) error {
 	if err := w.flush(); err != nil {
 		return err
+	}
+	if !d.IsZero() {
+		if err := w.writeJSON(damageName, d); err != nil {
+			return err
+		}
 	}
 	if err := w.writeJSON(endName, w.sum); err != nil {
 		return err
@@ -79,7 +88,7 @@ func (w *Writer) writeJSON(name string, v any) error {
 
 func (w *Writer) entry(name string, content []byte) error {
 	err := w.tar.WriteHeader(&tar.Header{
-		Name: name, Size: int64(len(content)), Mode: 0o600, ModTime: w.header.Created,
+		Name: name, Size: int64(len(content)), Mode: 0o600, ModTime: w.header.Created.Truncate(time.Second),
 		Format: tar.FormatPAX, PAXRecords: map[string]string{sumRecord: sumOf(content)},
 	})
 	if err == nil {

@@ -33,6 +33,11 @@ const unfinishedName = "parlor-unfinished"
 // failure. No server can open its directory before Finish. Only one goroutine at a time may use a
 // Draft.
 type Draft struct {
+	// OnChoice, if set, is called by Merge for each room that both stores have, with the state that it keeps
+	// and the other one. It may change other rooms of the draft.
+	OnChoice func(room persistence.RoomKey, kept, dropped *persistence.State) error
+
+	damaged map[persistence.RoomKey]bool // see Damaged
 	store   *Store
 	created bool // by Restore, in an empty directory
 }
@@ -81,7 +86,14 @@ func Restore(ctx context.Context, dir string, cfg Config, from *backup.Reader) (
 	if err != nil {
 		return nil, errors.Join(err, emptyDir(full.FS, dir))
 	}
-	return &Draft{store: s, created: true}, nil
+	d = &Draft{store: s, created: true, damaged: setOf(from.Damage().Rooms)}
+	if err = d.adoptCopies(ctx); err == nil && !from.Damage().IsZero() {
+		err = d.repair(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Discard())
+	}
+	return d, nil
 }
 
 // Reopen makes a draft from the store in dir, which must not be in use. The store may be an
@@ -100,7 +112,7 @@ func Reopen(dir string, cfg Config) (d *Draft, err error) {
 	if err := makeDir(fsys, fsys.PathJoin(s.dir, unfinishedName)); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return &Draft{store: s}, nil
+	return &Draft{store: s, damaged: setOf(nil)}, nil
 }
 
 // Folder returns a folder for temporary files. Finish removes it.
@@ -109,6 +121,13 @@ func (d *Draft) Folder() string { return d.store.cfg.FS.PathJoin(d.store.dir, un
 // Inspection returns the content of the draft. It is valid until Finish or Discard. The caller must
 // not close it.
 func (d *Draft) Inspection() *Inspection {
+	in := d.view()
+	in.lacks.Rooms = d.Damaged()
+	return in
+}
+
+// view is Inspection without the list of damaged rooms, which may be long.
+func (d *Draft) view() *Inspection {
 	return &Inspection{db: d.store.db, view: d.store.db, node: nodeState{format: formatVersion, life: d.store.life}}
 }
 

@@ -1,10 +1,8 @@
 package pebblestore
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -22,12 +20,19 @@ type Inspection struct {
 	view pebble.Reader // db with the changes of its journal
 	node nodeState
 	end  closeState
+
+	lacks backup.Damage // what was left out when the store was opened or restored
 }
 
 // OpenReadOnly opens the store in dir for reading. The errors are those of Open, and fs.ErrNotExist
 // if there is no store. If the store is in use, the error is persistence.ErrLocked. OpenReadOnly
 // ignores History and the fields of cfg that concern writing.
-func OpenReadOnly(dir string, cfg Config) (in *Inspection, err error) {
+func OpenReadOnly(dir string, cfg Config) (*Inspection, error) {
+	return inspect(dir, cfg, (*Inspection).open)
+}
+
+// inspect locks the directory, and lets open open its store.
+func inspect(dir string, cfg Config, open func(*Inspection, string, *pebble.Options) error) (in *Inspection, err error) {
 	defer wrap(&err, "inspect store %q", dir)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -47,35 +52,57 @@ func OpenReadOnly(dir string, cfg Config) (in *Inspection, err error) {
 	if in.lock, err = lockDir(cfg.FS, dir); err != nil {
 		return nil, err
 	}
-	if err := in.open(dir, cfg); err != nil {
+	opts, err := in.prepare(dir, cfg)
+	if err == nil {
+		err = open(in, dir, opts)
+	}
+	if err != nil {
 		return nil, errors.Join(err, in.Close())
 	}
 	return in, nil
 }
 
-func (in *Inspection) open(dir string, cfg Config) (err error) {
+// prepare checks the directory, and returns the options for Pebble.
+func (in *Inspection) prepare(dir string, cfg Config) (opts *pebble.Options, err error) {
 	if err := checkFinished(cfg.FS, dir); err != nil {
-		return err
+		return nil, err
 	}
 	if in.end, err = lastClose(cfg.FS, dir); err != nil {
-		return err
+		return nil, err
 	}
 	fatal := func(err error) {
 		cfg.Logger.Error("the disk failed", "err", err)
 		cfg.Fatal(err)
 	}
-	opts := cfg.options(in.lock, fatal, newDisk(cfg.Logger, newStoreMetrics(nil)))
+	opts = cfg.options(in.lock, fatal, newDisk(cfg.Logger, newStoreMetrics(nil)))
 	opts.ReadOnly = true
+	return opts, nil
+}
+
+func (in *Inspection) open(dir string, opts *pebble.Options) (err error) {
 	if in.db, err = pebble.Open(dir, opts); err != nil {
 		return asCorrupt(err)
 	}
 	if in.node, err = readNodeState(in.db); err != nil {
 		return err
 	}
+	return in.addJournal()
+}
+
+// addJournal makes the view. After an error, it has the entries before the damaged one.
+func (in *Inspection) addJournal() error {
 	overlay := in.db.NewIndexedBatch() // it is never committed
 	in.view = overlay
-	_, err = readJournal(in.db, overlay)
+	_, err := readJournal(in.db, overlay)
 	return err
+}
+
+// Inspect calls use with the rooms as they were after the last Commit that returned. The store can be used
+// meanwhile, and its Close waits. The Inspection is valid during the call, and must not be closed.
+func (s *Store) Inspect(use func(*Inspection) error) error {
+	return s.view("inspect", true, func(snap *pebble.Snapshot) error {
+		return use(&Inspection{db: s.db, view: snap, node: nodeState{format: formatVersion, life: s.life}})
+	})
 }
 
 // Life returns the life that the store had when it was last open.
@@ -107,6 +134,22 @@ func (in *Inspection) Rooms(from persistence.RoomKey, yield func(persistence.Roo
 	return nil
 }
 
+// Items calls yield for the stored values of a room whose keys are the prefix and any text, in their order, until it
+// returns false. It reads nothing else of the room, so it can't tell whether values are missing.
+func (in *Inspection) Items(room persistence.RoomKey, prefix string, yield func(persistence.Item) bool) error {
+	lower := appendItem(nil, room, prefix)
+	return scan(in.view, lower, append(slices.Clone(lower), 0xff), func(it *pebble.Iterator) error {
+		value, err := it.ValueAndErr()
+		if err == nil {
+			value, err = persistence.DecodeItem(value, it.Key())
+		}
+		if err == nil && !yield(persistence.Item{Key: string(it.Key()[len(lower)-len(prefix):]), Value: slices.Clone(value)}) {
+			return errStop
+		}
+		return asCorrupt(err)
+	})
+}
+
 // Close closes the store.
 func (in *Inspection) Close() error {
 	var err error
@@ -114,71 +157,4 @@ func (in *Inspection) Close() error {
 		err = in.db.Close()
 	}
 	return errors.Join(err, in.lock.Close())
-}
-
-// WriteBackup writes a backup of all rooms to w, as they were after the last Commit that returned.
-// The store can be used meanwhile. WriteBackup sets Header.Store. If ctx ends, it soon returns an
-// error. Close waits for WriteBackup.
-func (s *Store) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) error {
-	return s.view("back up", true, func(snap *pebble.Snapshot) error {
-		h.Store = backup.Store{Format: formatVersion, Life: s.life, Bytes: diskUsage(s.db)}
-		return writeBackup(ctx, snap, w, h)
-	})
-}
-
-// WriteBackup writes a backup of all rooms to w, as Store.WriteBackup does.
-func (in *Inspection) WriteBackup(ctx context.Context, w io.Writer, h backup.Header) error {
-	format := min(in.node.format, formatVersion) // a backup has no journal
-	h.Store = backup.Store{Format: format, Life: in.node.life, Bytes: diskUsage(in.db)}
-	if err := writeBackup(ctx, in.view, w, h); err != nil {
-		return fmt.Errorf("back up: %w", err)
-	}
-	return nil
-}
-
-// diskUsage returns the approximate size of all rooms on disk, in bytes.
-func diskUsage(db *pebble.DB) uint64 {
-	n, err := db.EstimateDiskUsage(firstOfRooms, endOfRooms)
-	if err != nil {
-		return 0 // the size is only information for users
-	}
-	return n
-}
-
-// firstOfRooms and endOfRooms are the bounds of all keys that belong to rooms.
-var firstOfRooms, endOfRooms = []byte{0x01}, []byte{0xff}
-
-// iteratorKeys is how many keys a backup reads with one iterator. While an iterator is open, Pebble
-// can't free old tables and memory.
-const iteratorKeys = 1 << 18
-
-func writeBackup(ctx context.Context, r pebble.Reader, w io.Writer, h backup.Header) error {
-	b, err := backup.NewWriter(w, h)
-	if err != nil {
-		return err
-	}
-	for from := firstOfRooms; from != nil; {
-		if from, err = backUpFrom(ctx, r, b, from); err != nil {
-			return err
-		}
-	}
-	return b.Close()
-}
-
-// backUpFrom writes at most iteratorKeys keys to b, beginning with from. It returns the next key,
-// or nil after the last one.
-func backUpFrom(ctx context.Context, r pebble.Reader, b *backup.Writer, from []byte) (next []byte, err error) {
-	n := 0
-	err = scan(r, from, endOfRooms, func(it *pebble.Iterator) error {
-		if n++; n > iteratorKeys {
-			next = slices.Clone(it.Key())
-			return errStop
-		}
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return fmt.Errorf("key %q: %w", it.Key(), asCorrupt(err))
-		}
-		return errors.Join(ctx.Err(), b.Put(it.Key(), value))
-	})
-	return next, err
 }
