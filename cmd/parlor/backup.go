@@ -27,9 +27,9 @@ is written to a new file in DIR, to FILE, or with - to standard output. Existing
 files are never overwritten. parlor restore makes a data directory from it.
 
 To back up a cluster, list the admin addresses of its nodes. Each node gets a
-file in DIR. Or run the command on each node, within the time of --span. Together
-the files have all that was accepted before the first one was begun; use all of
-them with parlor restore. A node that is empty or may be behind is refused.
+file in DIR. Or run the command on each node, within the time of --span. The
+files together have all that was accepted before the first one was begun; use
+all of them with parlor restore. A node that is empty or may be behind refuses.
 
 Of a damaged store, the command copies the sound rooms, names the others, and
 exits with 1.`
