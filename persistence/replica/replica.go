@@ -39,11 +39,13 @@ type replica struct {
 type Ownership struct {
 	replica     *replica // nil if the set was closed
 	unreachable atomic.Bool
+	peek        uint32 // as in replication.Acquire
 
 	// Guarded by the replica's mu.
 	to               Owner
 	unreachableSince time.Time // zero while a quorum is reachable
 	proposed         proposals
+	vacancy          *vacancy // nil unless the members have promised nothing
 }
 
 // proposals has the times at which turns were proposed, to measure how long their commits take.
@@ -84,7 +86,7 @@ func (r *replica) acquire(own *Ownership, o Owner) {
 		r.input(replication.Release{})
 	}
 	r.owner = own
-	r.input(replication.Acquire{Now: now()})
+	r.input(replication.Acquire{Now: now(), Peek: own.peek})
 }
 
 // Propose proposes the room's next turn; see replication.Propose. The turn must not be changed
@@ -92,14 +94,30 @@ func (r *replica) acquire(own *Ownership, o Owner) {
 func (o *Ownership) Propose(number uint64, t persistence.Turn) {
 	o.use(func(r *replica) {
 		o.proposed.add(number)
-		r.input(replication.Propose{Number: number, Turn: t})
+		if turn := (replication.Propose{Number: number, Turn: t}); o.vacancy != nil {
+			o.vacancy.propose(r, turn)
+		} else {
+			r.input(turn)
+		}
 	})
 }
 
 // Confirm asks whether this node still owns the room. The owner gets Confirmed when a quorum has
 // said yes. Otherwise it gets Deposed.
 func (o *Ownership) Confirm() {
-	o.use(func(r *replica) { r.input(replication.Confirm{}) })
+	o.use(func(r *replica) {
+		if o.vacancy != nil {
+			o.vacancy.confirm(r)
+		} else {
+			r.input(replication.Confirm{})
+		}
+	})
+}
+
+// Forget tries to remove the room from all its replicas; see replication.ForgetRoom. The owner gets
+// Deposed when that has succeeded or failed.
+func (o *Ownership) Forget() {
+	o.use(func(r *replica) { r.input(replication.ForgetRoom{}) })
 }
 
 // Release gives up the room. The owner gets no more calls.
@@ -223,11 +241,20 @@ func (r *replica) notifyOwner(ev replication.Event) {
 	switch ev := ev.(type) {
 	case replication.Owned:
 		r.set.metrics.owned.Inc()
-		own.to.Owned(ev)
+		if own.vacancy != nil {
+			own.vacancy.filled(r, ev)
+		} else {
+			own.to.Owned(ev)
+		}
+	case replication.Vacant:
+		own.vacant(ev.Epoch)
 	case replication.Committed:
 		own.proposed.committed(ev.Turn, r.set.metrics.quorum)
 		own.to.Committed(ev)
 	case replication.Confirmed:
+		if own.vacancy != nil {
+			own.vacancy.confirms -= ev.N
+		}
 		own.to.Confirmed(ev)
 	case replication.Deposed:
 		r.owner = nil
@@ -299,7 +326,7 @@ func (r *replica) load() {
 		r.step(in)
 	}
 	if r.owner != nil {
-		r.step(replication.Acquire{Now: now()})
+		r.step(replication.Acquire{Now: now(), Peek: r.owner.peek})
 	}
 	r.loadEnded()
 }

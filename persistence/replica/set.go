@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -99,6 +100,7 @@ type Set struct {
 	stop    chan struct{}
 	work    sync.WaitGroup // the goroutines of the clock, and those that read replicas
 	ticks   chan struct{}  // of capacity 1; holds a token if a replica may need the next tick
+	peeks   atomic.Uint32  // calls of Peek
 
 	shards [64]shard
 }

@@ -16,6 +16,7 @@ const (
 // attempt is an attempt to own the room. It may take several ballots.
 type attempt struct {
 	now        uint64 // latest known time, in unix milliseconds
+	peek       uint32 // as in Acquire; 0 once the members have to promise
 	ballots    int    // tried so far
 	highest    uint64 // highest epoch that is known to be promised
 	ticks      int    // since the attempt began
@@ -40,7 +41,7 @@ type candidate struct {
 }
 
 // acquire begins an attempt to own the room, unless the node already owns the room or tries to.
-func (c *Core) acquire(now uint64) {
+func (c *Core) acquire(in Acquire) {
 	if _, busy := c.ownBallot(); busy {
 		return
 	}
@@ -50,7 +51,7 @@ func (c *Core) acquire(now uint64) {
 	case !c.present().first(c.opts.Self):
 		c.stepDown(ReasonMoved)
 	default:
-		c.startBallot(attempt{now: now})
+		c.startBallot(attempt{now: in.Now, peek: in.Peek})
 	}
 }
 
@@ -67,7 +68,10 @@ func (c *Core) attempt() attempt {
 // epoch that was used before and that all nodes have forgotten. Safety does not depend on this.
 func (c *Core) startBallot(a attempt) {
 	c.candidate, c.owner = nil, nil
-	a.highest = max(a.highest, c.fence.Promised)
+	a.highest = max(a.highest, c.promised())
+	if !c.mayPeek() {
+		a.peek = 0
+	}
 	epoch, ok := nextEpoch(a.highest)
 	if a.ballots++; !ok || a.ballots > maxBallots {
 		c.stepDown(ReasonFenced)
@@ -93,7 +97,7 @@ func (c *Core) startHigherBallot(promised uint64) {
 // sendPrepares sends Prepare to every member that has not promised yet.
 func (c *Core) sendPrepares() {
 	for _, node := range c.notPromised() {
-		c.send(node, Prepare{Ballot: c.candidate.ballot})
+		c.send(node, Prepare{Ballot: c.candidate.ballot, Peek: c.candidate.peek != 0})
 	}
 }
 
@@ -112,9 +116,9 @@ func (c *Core) notPromised() []string {
 
 func (c *Core) onPromise(from string, m Promise) {
 	switch {
-	case c.owner != nil && c.owner.ballot.same(m.Ballot):
+	case c.owner != nil && c.owner.ballot.same(m.Ballot) && !m.Peeked:
 		c.onLatePromise(from, m)
-	case c.candidate != nil && c.candidate.ballot.same(m.Ballot) && c.isMember(from):
+	case c.candidate != nil && c.candidate.ballot.same(m.Ballot) && c.isMember(from) && c.takesPromise(m):
 		k := c.candidate
 		switch p := find(k.promises, from); {
 		case p == nil:
@@ -155,7 +159,11 @@ func (c *Core) chooseSource() {
 	if !exclusive(c.present(), k.promises) {
 		return
 	}
-	best := c.bestReplica(sets, k.promises)
+	if k.peek != 0 {
+		c.becomeVacant()
+		return
+	}
+	best := c.bestReplica(sets, withoutRelics(c.sets, k.promises))
 	if k.torn = best == nil; k.torn {
 		if len(c.notPromised()) == 0 {
 			c.stepDown(ReasonTorn)

@@ -64,6 +64,7 @@ type Core struct {
 
 	// The replica, as it will be when all writes are durable.
 	fence      persistence.Fence
+	floor      uint64 // while there is no fence, epochs up to this one are refused
 	log        log
 	damaged    bool // some of its data is missing, until a snapshot replaces the replica
 	unusable   bool // so much is missing that log is empty; only if damaged
@@ -90,7 +91,7 @@ type Core struct {
 // Damaged. Then nobody knows what the replica has promised, so its core takes no part in anything
 // until the node's disk is replaced.
 func New(o Options, s *persistence.State) *Core {
-	c := &Core{opts: o.withDefaults(), fence: s.Fence, damaged: s.Damaged}
+	c := &Core{opts: o.withDefaults(), fence: s.Fence, floor: s.Floor, damaged: s.Damaged}
 	c.fenceLost = s.Damaged && s.Fence == (persistence.Fence{}) && s.Turn == 0
 	if s.Fence == (persistence.Fence{}) && s.Turn > 0 {
 		c.fence = StandaloneFence(s, o.Life)
@@ -138,7 +139,7 @@ func (c *Core) Step(in Input) Effects {
 	case Configure:
 		c.configure(in.ReplicaSets)
 	case Acquire:
-		c.acquire(in.Now)
+		c.acquire(in)
 	case Propose:
 		c.propose(in)
 	case Release:
@@ -151,6 +152,8 @@ func (c *Core) Step(in Input) Effects {
 		c.tick(in.Now)
 	case Confirm:
 		c.confirm()
+	case ForgetRoom:
+		c.forgetRoom()
 	}
 	if c.log.tooLarge() {
 		c.log.trim(c.neededAfter())
@@ -160,7 +163,7 @@ func (c *Core) Step(in Input) Effects {
 
 // NeedsTicks reports whether the core waits for answers, and therefore needs the input Tick.
 func (c *Core) NeedsTicks() bool {
-	return c.candidate != nil || c.owner != nil && (!c.owner.allCaughtUp() || c.owner.checks.open > 0)
+	return c.candidate != nil || c.owner != nil && (!c.owner.allCaughtUp() || c.owner.checks.open > 0 || c.owner.forgetting)
 }
 
 // CaughtUp reports whether the core owns the room and every member has all of its turns.
@@ -215,6 +218,10 @@ func (c *Core) receive(from string, m Message) {
 		c.onCheck(from, m)
 	case Checked:
 		c.onChecked(from, m)
+	case Forget:
+		c.onForget(from, m)
+	case Forgot:
+		c.onForgot(from, m)
 	}
 }
 
@@ -229,7 +236,7 @@ func (c *Core) configure(sets []ReplicaSet) {
 	case !now.first(c.opts.Self):
 		c.stepDown(ReasonMoved)
 	case c.owner != nil && c.owner.established:
-		if !now.Equal(c.owner.set) {
+		if o := c.owner; !now.Equal(o.set) || (o.vacant || o.forgetting) && now.Ring != o.ballot.Ring {
 			c.stepDown(ReasonNewMembers)
 			return
 		}
@@ -308,7 +315,17 @@ type (
 
 	// Acquire asks the core to own the room. The core answers with the event Owned or Deposed.
 	// After Deposed the caller may ask again.
-	Acquire struct{ Now uint64 } // unix milliseconds
+	Acquire struct {
+		Now uint64 // unix milliseconds
+		// Peek is 0, or a number that this process has not used here before. Then the core answers
+		// with Vacant if the room has nothing, and no node writes anything.
+		Peek uint32
+	}
+
+	// ForgetRoom asks the owner to remove the room from all members, if each of them has all its
+	// turns. The package comment says when the caller may do so. The core answers with Deposed,
+	// whether it succeeds or not.
+	ForgetRoom struct{}
 
 	// Propose proposes the room's next turn. Number is one more than that of the turn before. The
 	// messages of the turn have the epoch of the event Owned, and their positions continue after
@@ -344,14 +361,15 @@ type (
 	Tick struct{ Now uint64 } // unix milliseconds
 )
 
-func (Configure) input() {}
-func (Acquire) input()   {}
-func (Propose) input()   {}
-func (Confirm) input()   {}
-func (Release) input()   {}
-func (Receive) input()   {}
-func (Durable) input()   {}
-func (Tick) input()      {}
+func (Configure) input()  {}
+func (Acquire) input()    {}
+func (ForgetRoom) input() {}
+func (Propose) input()    {}
+func (Confirm) input()    {}
+func (Release) input()    {}
+func (Receive) input()    {}
+func (Durable) input()    {}
+func (Tick) input()       {}
 
 // Effects are what the caller has to do after a step. Writes must become durable in their order.
 // Messages may be sent at once, in their order, without waiting for the writes. The core must get
@@ -382,6 +400,11 @@ type (
 		Snapshot persistence.Snapshot // Lineage includes Epoch
 	}
 
+	// Vacant reports that the room has nothing. The node can confirm reads as an owner does. Before
+	// it proposes a turn, it has to give the core the inputs Release and Acquire, without Peek. If
+	// Now is Epoch, that will most likely be the epoch of the ownership.
+	Vacant struct{ Epoch uint64 }
+
 	// Committed reports that all turns up to Turn are committed.
 	Committed struct {
 		Turn     uint64
@@ -398,6 +421,7 @@ type (
 )
 
 func (Owned) event()     {}
+func (Vacant) event()    {}
 func (Committed) event() {}
 func (Confirmed) event() {}
 func (Deposed) event()   {}
@@ -413,11 +437,12 @@ const (
 	ReasonNoQuorum                 // too few members answered in time
 	ReasonTorn                     // committed turns may be on torn replicas only
 	ReasonNoMemory                 // rooms use all the memory that they may use at this node
+	ReasonReleased                 // the owner was asked to forget the room
 )
 
 // String returns the name of the reason in metrics and logs.
 func (r Reason) String() string {
-	return [...]string{"fenced", "old_ring", "moved", "new_home", "no_quorum", "torn", "no_memory"}[r]
+	return [...]string{"fenced", "old_ring", "moved", "new_home", "no_quorum", "torn", "no_memory", "released"}[r]
 }
 
 // reset empties e. It keeps the arrays for the next step, but clears what they refer to.

@@ -109,6 +109,25 @@
 // life is brought up to date, but its acknowledgements do not count until a new version of the ring
 // names its new life.
 //
+// # Rooms that have nothing
+//
+// To read a room that does not exist must write nothing. So a candidate without a replica may peek:
+// members that have nothing only say so, and promise nothing. If enough of them have answered, the
+// room is Vacant, and the node confirms reads as an owner does. Any later owner has another version
+// of the ring, and members that have promised something to it refuse the checks. Before the first
+// turn, the node has to become the owner in the usual way.
+//
+// # Forgetting a room
+//
+// A deleted room has a last turn, which removes its contents. When every member has this turn, the
+// owner may ask them to remove the replica with its fence (ForgetRoom). Until all have done so, a new
+// owner begins either with the last turn or with nothing, which mean the same.
+//
+// A member that forgets a room keeps a floor (persistence.Floors) in place of its promise. It refuses
+// epochs up to the floor for as long as it has nothing of the room. So late messages do not bring the
+// room back, and the next owner has a higher epoch than all earlier ones. Only if the room has wholly
+// other members by then, that is left to the clock.
+//
 // # What the caller has to ensure
 //
 // The caller may retire an old version of the ring only when no turn depends on it any more: every
@@ -130,4 +149,8 @@
 //
 // A replica may be deleted when Core.Removable returns true and the room is owned under the present
 // ring.
+//
+// A room may be forgotten only while no node outside its replica set has a replica that could count
+// again. So each node of the ring must have deleted the replicas that it need not hold, and a node
+// that joins must delete those that the members do not have, before it becomes a member.
 package replication

@@ -29,6 +29,9 @@ func (c *Core) refuses(b Ballot) bool {
 	if b.Ring < f.Ring || c.setHasChanged(b.Ring) {
 		return true
 	}
+	if f.Promised == 0 {
+		return b.Epoch <= c.floor
+	}
 	if b.Epoch != f.Promised {
 		return b.Epoch < f.Promised
 	}
@@ -60,7 +63,7 @@ func (c *Core) admits(from string, b Ballot) bool {
 		return false
 	}
 	if c.refuses(b) {
-		c.send(from, Refuse{Ballot: b, Promised: c.fence.Promised, Ring: max(c.fence.Ring, c.present().Ring)})
+		c.send(from, Refuse{Ballot: b, Promised: c.promised(), Ring: max(c.fence.Ring, c.present().Ring)})
 		return false
 	}
 	return true
@@ -100,6 +103,10 @@ func (c *Core) setFence(f persistence.Fence) {
 
 func (c *Core) onPrepare(from string, m Prepare) {
 	if !c.admitsWrite(from, m.Ballot) {
+		return
+	}
+	if m.Peek && c.blank() {
+		c.pending.sendWhenDurable(from, Promise{Ballot: m.Ballot, Life: c.opts.Life, Peeked: true}, c)
 		return
 	}
 	if c.promise(m.Ballot) {
@@ -380,7 +387,7 @@ func (p *pendingWrites) ackWhenDurable(to string, b Ballot, turn uint64, c *Core
 	p.sendAck(c)
 }
 
-// sendWhenDurable sends the answer, a Promise or a Fetched, once all writes so far are durable. If
+// sendWhenDurable sends an answer other than Ack once all writes so far are durable. If
 // an earlier answer of the same type to the same node still waits, the new one replaces it.
 func (p *pendingWrites) sendWhenDurable(to string, m Message, c *Core) {
 	if p.durable >= p.written {

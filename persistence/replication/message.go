@@ -26,7 +26,10 @@ type Message interface{ message() }
 // Messages of a candidate and their answers.
 type (
 	// Prepare asks a member to promise that it accepts nothing more from lower ballots.
-	Prepare struct{ Ballot Ballot }
+	Prepare struct {
+		Ballot Ballot
+		Peek   bool // a member that has nothing of the room only says so
+	}
 
 	// Promise answers Prepare, and says what the replica holds.
 	Promise struct {
@@ -40,6 +43,7 @@ type (
 		Bytes        uint64 // approximate size of a snapshot, which says how long to wait for it
 		Damaged      bool   // some of the replica's data is missing
 		Torn         bool   // the replica can't be used, but it does not count as empty
+		Peeked       bool   // the replica has nothing, and has promised nothing
 	}
 
 	// Refuse answers any message whose ballot is too low.
@@ -118,6 +122,15 @@ type (
 		Life   uint64
 		Round  uint64
 	}
+
+	// Forget asks a member whose newest turn is Turn to remove its replica.
+	Forget struct {
+		Ballot Ballot
+		Turn   uint64
+	}
+
+	// Forgot answers Forget.
+	Forgot struct{ Ballot Ballot }
 )
 
 // Transfer brings a snapshot to a node that will become a member, or that lacks the room. It has no
@@ -144,4 +157,6 @@ func (Ack) message()      {}
 func (Behind) message()   {}
 func (Check) message()    {}
 func (Checked) message()  {}
+func (Forget) message()   {}
+func (Forgot) message()   {}
 func (Transfer) message() {}

@@ -24,6 +24,10 @@ type owner struct {
 	next        uint64 // number of the next turn
 	committed   uint64 // newest committed turn
 	checks      checks
+
+	vacant      bool // the room has nothing, and the members have promised nothing
+	forgetting  bool // the members were asked to forget the room
+	forgetRetry retryTimer
 }
 
 // becomeOwner makes the candidate an owner that begins with the log l, and sends this log to the
@@ -94,7 +98,7 @@ func (o *owner) allCaughtUp() bool {
 // now if it was sent all earlier turns and may take more. Otherwise the member gets it later.
 func (c *Core) propose(in Propose) {
 	o := c.owner
-	if o == nil || !o.established {
+	if o == nil || !o.established || o.vacant || o.forgetting {
 		return
 	}
 	turns := []persistence.Turn{in.Turn}

@@ -47,6 +47,8 @@ type peer struct {
 	counted uint64 // newest turn that it acknowledged
 	checked uint64 // newest round of checks that it answered
 
+	forgot bool // it has removed its replica
+
 	retry    retryTimer
 	timeouts int    // since it last answered something new
 	gap      uint64 // first turn that it reported as missing and was sent again; 0 for none

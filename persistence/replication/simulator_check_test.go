@@ -16,13 +16,16 @@ func (o ownerRef) below(p ownerRef) bool {
 
 // observer records everything that happens to a room, for the checks.
 type observer struct {
-	turns     map[uint32]*modelTurn // all proposed turns, by token
-	proposed  map[place]*modelTurn  // the same, by epoch and number
-	committed []committedTurn       // committed[i] is turn i+1
-	owned     map[uint64]bool       // epochs under which somebody owned the room
-	top       ownedAt               // the ownership with the highest epoch
-	logs      map[ownerRef][]uint32 // for each owner, the tokens of the turns of its followers
-	marks     [][]durableMark       // for each node, what was ever durable on its disk
+	turns         map[uint32]*modelTurn // all proposed turns, by token
+	proposed      map[place]*modelTurn  // the same, by epoch and number
+	committed     []committedTurn       // committed[i] is turn i+1
+	owned         map[uint64]bool       // epochs under which somebody owned the room
+	top           ownedAt               // the ownership with the highest epoch
+	logs          map[ownerRef][]uint32 // for each owner, the tokens of the turns of its followers
+	marks         [][]durableMark       // for each node, what was ever durable on its disk
+	forgotten     uint64                // highest epoch under which an owner began to forget the room
+	forgottenRing uint64                // version of the ring at that time
+	doomed        bool                  // the next owner may begin with nothing
 }
 
 // place says where an owner proposed a turn: under which epoch, and with which number.
@@ -131,6 +134,9 @@ func (w *world) checkOwned(n *simNode, room int, e replication.Owned) {
 	}
 	g.owned[e.Epoch] = true
 	turn := e.Snapshot.Turn
+	if !w.checkRebirth(n, room, e) {
+		return
+	}
 	for i := len(g.committed); i > 0; i-- {
 		if f := g.committed[i-1]; f.under < e.Epoch {
 			if turn < f.number {
@@ -184,6 +190,9 @@ func (w *world) checkLog(n *simNode, g *observer, own *ownership, e replication.
 // have it.
 func (w *world) checkCommitted(n *simNode, room int, e replication.Committed) {
 	g, own := w.observers[room], &n.owns[room]
+	if own.epoch <= g.forgotten {
+		return // it learns late of commits in a life that has ended
+	}
 	if e.Turn >= own.next() || e.Turn <= own.committed {
 		w.fail("%s commits %d after %d, before %d", n.name, e.Turn, own.committed, own.next())
 		return
@@ -305,6 +314,9 @@ func (w *world) checkSend(n *simNode, room int, s replication.Send) {
 	switch m := s.Message.(type) {
 	case replication.Promise:
 		f := disk.fence
+		if m.Peeked {
+			return
+		}
 		if f.Promised < m.Ballot.Epoch || f.Promised == m.Ballot.Epoch && f.Holder != m.Ballot.Holder {
 			w.fail("%s promises %v, durable is %+v", n.name, m.Ballot, f)
 		}
@@ -345,6 +357,9 @@ func (w *world) checkStep(n *simNode, room int, in replication.Input, eff replic
 		return
 	}
 	f := n.disk.rooms[room].fence
+	if slices.ContainsFunc(n.disk.pending, func(p simWrite) bool { return p.room == room && p.write.Forget }) {
+		f.Ring = 0 // the floor keeps only the epoch
+	}
 	if c.Epoch < f.Promised || c.Epoch == f.Promised && f.Holder != 0 && c.Holder != f.Holder || c.Ring < f.Ring {
 		w.fail("%s accepts %v, although it promised %+v", n.name, c, f)
 	}

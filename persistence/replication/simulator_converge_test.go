@@ -55,7 +55,7 @@ func (w *world) round() {
 		n.learn(len(w.rings.docs) - 1)
 		for room := range n.cores {
 			if n.first(room) {
-				n.step(room, replication.Acquire{Now: w.clock})
+				n.acquire(room)
 			}
 			if c := n.cores[room]; c != nil && c.NeedsTicks() {
 				n.step(room, replication.Tick{Now: w.clock})

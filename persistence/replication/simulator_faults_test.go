@@ -187,6 +187,7 @@ func (w *world) join(holders []simHolder, most int) bool {
 	for _, n := range w.nodes {
 		if n.up && most > 0 && w.rings.latest().present().holder(n.index) == nil {
 			holders = append(holders, simHolder{node: n.index, life: n.life})
+			w.dropForgotten(n)
 			most--
 			added = true
 		}
@@ -307,6 +308,9 @@ func (t *scheduler) loseDiskInHandover() {
 func (t *scheduler) loseDisk(n *simNode) {
 	n.stop(false)
 	n.disk = newSimDisk(len(t.w.observers))
+	for room, g := range t.w.observers {
+		n.raiseFloor(room, g.forgotten) // as the life of a new store does
+	}
 	n.view = len(t.w.rings.docs) - 1 // it learns the ring before it takes part
 	t.w.tracef("%s has lost its disk", n.name)
 }

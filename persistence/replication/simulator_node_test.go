@@ -30,6 +30,7 @@ type simNode struct {
 // ownership is what an owner knows about its room.
 type ownership struct {
 	epoch     uint64
+	vacant    uint64     // epoch under which the room has nothing; then epoch is 0
 	tip       *modelTurn // the newest turn that is committed or proposed; nil without one
 	committed uint64
 	// reads has, for each question that is not confirmed yet, how many turns were committed when
@@ -92,7 +93,10 @@ func (n *simNode) step(room int, in replication.Input) {
 			if s.To == n.name {
 				queue = append(queue, replication.Receive{From: n.name, Message: s.Message})
 			} else {
-				w.net.send(simMessage{room: room, from: n.index, to: w.byName(s.To), message: s.Message})
+				m := simMessage{room: room, from: n.index, to: w.byName(s.To), message: s.Message}
+				if w.net.send(m); w.forgets {
+					w.net.sent = append(w.net.sent, m)
+				}
 			}
 		}
 		for _, e := range eff.Events {
@@ -112,6 +116,8 @@ func (n *simNode) event(room int, e replication.Event) {
 		*own = ownership{epoch: e.Epoch, committed: e.Snapshot.Turn, config: sets[len(sets)-1]}
 		n.w.checkOwned(n, room, e)
 		modify(e.Snapshot.Storage)
+	case replication.Vacant:
+		*own = ownership{vacant: e.Epoch}
 	case replication.Committed:
 		n.w.checkCommitted(n, room, e)
 		own.committed = e.Turn
@@ -156,7 +162,9 @@ func (n *simNode) apply(p simWrite) {
 		d.journal = append(d.journal[:0], d.journal[1:]...)
 	}
 	d.journal = append(d.journal, undo{p.room, before})
-	n.w.checkDisk(n, p.room, before, after)
+	if !write.Forget {
+		n.w.checkDisk(n, p.room, before, after)
+	}
 }
 
 // stop ends the process. A clean stop makes all writes durable, a crash only some of them.
@@ -221,6 +229,7 @@ func (n *simNode) first(room int) bool { return n.doc().owner(room) == n.index }
 // disk can lose its newest writes by going back to an earlier one.
 type simRoom struct {
 	fence   persistence.Fence
+	floor   uint64
 	head    persistence.Head
 	history []persistence.Record
 	keys    []persistence.KeyEntry // by slot
@@ -233,7 +242,7 @@ type simRoom struct {
 func (r *simRoom) state() *persistence.State {
 	s := &persistence.State{
 		Head: r.head, History: slices.Clone(r.history), Keys: slices.Clone(r.keys),
-		Fence: r.fence, Damaged: r.damaged, Torn: r.torn,
+		Fence: r.fence, Floor: r.floor, Damaged: r.damaged, Torn: r.torn,
 	}
 	if r.head.Items != uint64(len(r.items)) || r.head.Bytes != bytesOf(r.items) {
 		s.Damaged, s.Torn = true, true
@@ -259,8 +268,10 @@ func (r *simRoom) after(w *persistence.Write, history int) *simRoom {
 		n.fence = *w.Fence
 	}
 	switch {
+	case w.Forget:
+		n = simRoom{floor: max(n.floor, w.Floor)}
 	case w.Copy != nil:
-		n = simRoom{fence: n.fence, head: w.Copy.Head, history: w.Copy.History,
+		n = simRoom{fence: n.fence, floor: n.floor, head: w.Copy.Head, history: w.Copy.History,
 			keys: slices.Clone(w.Copy.Keys), items: itemsOf(w.Copy.Storage)}
 	case w.Turn != nil:
 		n.head = w.Head
@@ -330,7 +341,8 @@ const maxInFlight = 256
 // simNet is the network. It has the messages that are on their way.
 type simNet struct {
 	inFlight []simMessage
-	cut      [][]bool // if cut[a][b], no message gets from a to b
+	sent     []simMessage // all that cores have sent, if rooms are forgotten
+	cut      [][]bool     // if cut[a][b], no message gets from a to b
 }
 
 func newSimNet(n int) *simNet {

@@ -52,6 +52,12 @@ func newScheduler(w *world) *scheduler {
 	fault(2, t.loseDiskInHandover)
 	fault(3, t.crashSender)
 	fault(1, t.loseNode)
+	if w.forgets {
+		often(120, t.forgetRoom)
+		often(60, t.confirmVacant)
+		fault(2, t.forgetNeighbour)
+		fault(20, t.replay)
+	}
 	return t
 }
 
@@ -160,7 +166,7 @@ func (t *scheduler) confirm() {
 
 func (w *world) confirm(n *simNode, room int) {
 	if own := &n.owns[room]; own.epoch != 0 {
-		own.reads = append(own.reads, uint64(len(w.observers[room].committed)))
+		own.reads = append(own.reads, w.observers[room].mustRead())
 		n.step(room, replication.Confirm{})
 	}
 }
@@ -172,8 +178,13 @@ func (t *scheduler) acquire() {
 	if w.rng.IntN(3) == 0 {
 		n = t.node()
 	}
-	if n.up && !n.paused && n.first(room) {
-		n.step(room, replication.Acquire{Now: w.clock})
+	switch {
+	case !n.up || n.paused || !n.first(room):
+	case w.forgets && w.rng.IntN(2) == 0:
+		w.peeks++
+		n.step(room, replication.Acquire{Now: w.clock, Peek: w.peeks})
+	default:
+		n.acquire(room)
 	}
 }
 
@@ -203,7 +214,7 @@ func (t *scheduler) deleteReplica() {
 	}
 	if n.core(room).Removable() && n.ownedUnder[room] == n.present() {
 		n.disk.journal = append(n.disk.journal, undo{room, n.disk.rooms[room]})
-		n.disk.rooms[room] = &simRoom{}
+		n.disk.rooms[room] = &simRoom{floor: n.disk.rooms[room].floor}
 		n.cores[room] = nil
 		t.w.tracef("%s forgets room %d", n.name, room)
 	}
@@ -238,7 +249,7 @@ func (w *world) askOwner(n *simNode, room int) {
 		return
 	}
 	if c := o.cores[room]; c != nil {
-		if _, ok := c.Owner(); ok {
+		if _, ok := c.Owner(); ok && o.owns[room].vacant == 0 {
 			n.ownedUnder[room] = n.present()
 		}
 	}
@@ -271,7 +282,7 @@ func (t *scheduler) transfer() {
 		return
 	}
 	d := from.disk.rooms[room]
-	if d.fence.Accepted == 0 || d.damaged {
+	if d.fence.Accepted <= t.w.observers[room].forgotten || d.damaged {
 		return
 	}
 	m := replication.Transfer{

@@ -35,12 +35,14 @@ type world struct {
 
 	replicas, history, window, windowBytes int
 	plain                                  bool // every turn is one message, perhaps with a key
+	forgets                                bool // owners peek, and forget their rooms
 
 	clock        uint64
 	pace         uint64 // how fast the clock runs
 	lives        uint64
 	incarnations uint64
 	tokens       uint32
+	peeks        uint32
 
 	flaw        flaw
 	outcomeOnly bool // checks only what clients and disks show, not every step
@@ -52,7 +54,7 @@ type world struct {
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), clock: 1}
+	w := &world{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), clock: 1, forgets: seed >= firstForgettingSeed}
 	count := 3 + w.rng.IntN(5)
 	w.replicas = []int{3, 3, 3, 3, 3, 5, 5, 2, 4, 1}[w.rng.IntN(10)]
 	w.history = []int{1, 3, 10}[w.rng.IntN(3)]
@@ -148,6 +150,9 @@ func TestSimulator(t *testing.T) {
 	}
 	for seed := range seeds {
 		try(t, seed, outcomeOnly)
+		if seed%2 == 0 {
+			try(t, firstForgettingSeed+seed, outcomeOnly)
+		}
 	}
 }
 

@@ -44,6 +44,8 @@ func (c *Core) tick(now uint64) {
 		if c.countTick(&c.candidate.attempt) {
 			c.resendRequests()
 		}
+	case c.owner != nil && c.owner.forgetting:
+		c.resendForgets()
 	case c.owner != nil:
 		c.owner.now = now
 		if c.owner.established || c.countTick(&c.owner.attempt) {

@@ -30,12 +30,12 @@ func (e *envelope) fill(room persistence.RoomKey, m replication.Message) {
 	switch m := m.(type) {
 	case replication.Prepare:
 		under(m.Ballot)
-		r.Kind = &Replicate_Prepare{&Prepare{}}
+		r.Kind = &Replicate_Prepare{&Prepare{Peek: m.Peek}}
 	case replication.Promise:
 		under(m.Ballot)
 		r.Kind = &Replicate_Promise{&Promise{
 			Life: m.Life, Accepted: m.Accepted, AcceptedRing: m.AcceptedRing, Birth: m.Birth, Turn: m.Turn,
-			Last: PositionOf(m.Last), Bytes: m.Bytes, Damaged: m.Damaged, Torn: m.Torn,
+			Last: PositionOf(m.Last), Bytes: m.Bytes, Damaged: m.Damaged, Torn: m.Torn, Peeked: m.Peeked,
 		}}
 	case replication.Refuse:
 		under(m.Ballot)
@@ -68,6 +68,12 @@ func (e *envelope) fill(room persistence.RoomKey, m replication.Message) {
 	case replication.Checked:
 		under(m.Ballot)
 		r.Kind = &Replicate_Checked{&Checked{Life: m.Life, Round: m.Round}}
+	case replication.Forget:
+		under(m.Ballot)
+		r.Kind = &Replicate_Forget{&Forget{Turn: m.Turn}}
+	case replication.Forgot:
+		under(m.Ballot)
+		r.Kind = &Replicate_Forgot{&Forgot{}}
 	case replication.Transfer:
 		r.Kind = &Replicate_Transfer{&Transfer{
 			Accepted: m.Accepted, AcceptedRing: m.AcceptedRing, Birth: m.Birth, Snapshot: snapshotOf(&m.Snapshot), Digest: m.Digest,
@@ -84,12 +90,12 @@ func (r *Replicate) Message() (replication.Message, error) {
 	}
 	switch k := r.Kind.(type) {
 	case *Replicate_Prepare:
-		return replication.Prepare{Ballot: b}, nil
+		return replication.Prepare{Ballot: b, Peek: k.Prepare.Peek}, nil
 	case *Replicate_Promise:
 		m := k.Promise
 		return replication.Promise{
 			Ballot: b, Life: m.Life, Accepted: m.Accepted, AcceptedRing: m.AcceptedRing, Birth: m.Birth, Turn: m.Turn,
-			Last: m.Last.Position(), Bytes: m.Bytes, Damaged: m.Damaged, Torn: m.Torn,
+			Last: m.Last.Position(), Bytes: m.Bytes, Damaged: m.Damaged, Torn: m.Torn, Peeked: m.Peeked,
 		}, nil
 	case *Replicate_Refuse:
 		return replication.Refuse{Ballot: b, Promised: k.Refuse.Promised, Ring: k.Refuse.Ring}, nil
@@ -123,6 +129,10 @@ func (r *Replicate) Message() (replication.Message, error) {
 		return replication.Check{Ballot: b, Round: k.Check.Round}, nil
 	case *Replicate_Checked:
 		return replication.Checked{Ballot: b, Life: k.Checked.Life, Round: k.Checked.Round}, nil
+	case *Replicate_Forget:
+		return replication.Forget{Ballot: b, Turn: k.Forget.Turn}, nil
+	case *Replicate_Forgot:
+		return replication.Forgot{Ballot: b}, nil
 	case *Replicate_Transfer:
 		m := k.Transfer
 		c, err := m.Snapshot.snapshot()
