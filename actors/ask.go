@@ -128,6 +128,8 @@ func addRetryID(m *rpc.Request) {
 		name(&c.Retry)
 	} else if a := m.GetAdmit(); a != nil {
 		name(&a.Retry)
+	} else if d := m.GetDelete(); d != nil {
+		name(&d.Retry)
 	}
 }
 

@@ -58,6 +58,7 @@ func (s *System) openCluster(rooms *room.Config) error {
 	var err error
 	c.peers, err = peers.Open(peers.Config{
 		Node: cfg.Node, Members: cfg.Cluster, View: s.place.Current, Kinds: s.announcedKinds(), Remote: *cfg.Remote,
+		Tidy: func() uint64 { return c.handover.Tidy() },
 		Request: func(room persistence.RoomKey, m *rpc.Request, answer func(*rpc.Answer)) {
 			if find := m.GetFind(); find != nil { // this one is for the node
 				answer(s.findHere(find))
@@ -169,12 +170,19 @@ const roomLostAfter = 10 * time.Second
 func (c *clustered) sendHeartbeats() {
 	kinds := kindReport{log: c.reportKind, last: map[string]time.Time{}}
 	unconnected := map[string]int{}
+	var swept uint64 // version of the ring under which all nodes were last found tidy; 0 if they are not
 	for n := 0; ; n++ {
 		c.peers.SendHeartbeats()
 		if n%int(time.Second/peers.HeartbeatInterval) == 0 { // once a second, because it visits every hub
 			unconnected = c.reportUnconnected(unconnected)
 			kinds.update(time.Now(), c.peers.MissingKinds())
 			c.system.hubs.CloseUnreachable(roomLostAfter)
+			if !c.allTidy() {
+				swept = 0
+			} else if ring := c.handover.Tidy(); ring != swept {
+				swept = ring
+				c.system.rooms.SweepSoon() // deleted rooms may have waited for this, or have moved here
+			}
 		}
 		select {
 		case <-c.stop:

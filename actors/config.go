@@ -62,6 +62,13 @@ type Config struct {
 	Memory    int64         // how many bytes rooms and replicas may take in memory; beyond that rooms sleep sooner, and no more wake up; 0 for any number
 	Guard     *memory.Guard // of the whole process; when memory is short, streams and requests are refused; nil for no limit
 
+	// Lifetimes is Kind.Lifetime for rooms of the default kind. A key is a name, or the beginning of names
+	// and "*". The longest key that matches counts. It should be the same on all nodes.
+	Lifetimes map[string]time.Duration
+	// KeepDeleted is how long the name of a deleted room stays on disk at least, so that clients that
+	// reconnect learn of the deletion, and repeated requests are done once; 0 for 15 s.
+	KeepDeleted time.Duration
+
 	// MaxMessage is the size of the largest message, in bytes: 1024 to LargestMessage, or 0 for
 	// MaxBroadcast. It should be the same on all nodes.
 	MaxMessage int
@@ -121,11 +128,17 @@ func (c *Config) inspect() error {
 	check(c.Heartbeat > 0, "Heartbeat must be positive")
 	check(c.Idle > 0, "Idle must be positive")
 	check(c.Linger >= 0, "Linger must not be negative")
+	check(c.KeepDeleted >= 0, "KeepDeleted must not be negative")
 	check(c.Mailbox >= 1, "Mailbox must be at least 1")
 	check(c.Memory >= 0, "Memory must not be negative")
 	check(c.SinkBytes >= 1<<20, "SinkBytes must be at least 1 MiB")
 	check(c.QueueMessages >= 1, "QueueMessages must be at least 1")
 	check(c.QueueBytes >= 1<<10, "QueueBytes must be at least 1024")
+	for pattern, lifetime := range c.Lifetimes {
+		if err := CheckLifetime(pattern, lifetime); err != nil {
+			check(false, "Lifetimes: "+err.Error())
+		}
+	}
 	seen := make(map[string]bool)
 	for i := range c.Kinds {
 		k := &c.Kinds[i]

@@ -71,8 +71,8 @@ func (c *Context) LastEventID() string {
 
 // Erase removes messages from the history of the room, by their ids. Nobody is sent them any more.
 // All who listen, and all who come back, get the message "erased" with data {"ids":[…]}, so that
-// pages can remove them, too. On disk, the text stays until newer messages replace it. If the room
-// has never sent a message with an id, the error is ErrBadID.
+// pages can remove them, too. The text leaves the disks as well. If the room has never sent a message
+// with an id, the error is ErrBadID.
 func (c *Context) Erase(ids ...string) error {
 	if len(ids) == 0 {
 		return nil

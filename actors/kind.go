@@ -41,6 +41,13 @@ type Kind struct {
 	Storage int           // how many bytes of keys and values one room may store; 0 for DefaultStorage
 	Limit   time.Duration // how long one call may take; 0 for DefaultLimit
 
+	// Lifetime is how long a room stays after its last use; 0 for ever. Then it is deleted, at most a fifth
+	// of that time later. A room is in use while somebody listens, and while it has an alarm or work.
+	Lifetime time.Duration
+	// DeleteWhenEmpty makes a room count as deleted while it stores nothing and has no alarm. When nobody
+	// listens, it leaves the disks, with its messages and idempotency keys.
+	DeleteWhenEmpty bool
+
 	behaviour reflect.Type // type of what New returns; set by validate
 }
 
@@ -92,6 +99,7 @@ func (k *Kind) validate() error {
 	check(k.HistoryBytes >= 0 && k.HistoryAge >= 0, "HistoryBytes and HistoryAge must not be negative")
 	check(k.Storage >= 0 && k.Storage <= MaxStorage, fmt.Sprintf("Storage must be 0 to %d", MaxStorage))
 	check(k.Limit >= 0, "Limit must not be negative")
+	check(k.Lifetime == 0 || k.Lifetime >= MinLifetime, "Lifetime must be at least a second, or 0")
 	if k.New != nil {
 		var err error
 		k.behaviour, err = k.inspect()

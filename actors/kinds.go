@@ -35,8 +35,13 @@ func (s *System) roomKinds() map[string]*room.Kind {
 		all[name] = &room.Kind{
 			Name: name, Private: k.Private, Unnamed: k.Unnamed, Alarms: implements[Alarmer](k), Update: k.Update,
 			Keep: s.keep(name), Storage: k.Storage, Limit: k.Limit, New: func() room.Behaviour { return behaviourOf(k.New()) },
+			DeleteWhenEmpty: k.DeleteWhenEmpty,
+		}
+		if k.Lifetime > 0 {
+			all[name].Lifetimes = room.Lifetimes{"*": k.Lifetime}
 		}
 	}
+	all[DefaultKind].Lifetimes = maps.Clone(s.cfg.Lifetimes)
 	return all
 }
 

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -88,9 +89,9 @@ func (s *System) open() error {
 	s.budget = replica.NewBudget(cfg.Memory, cfg.Guard)
 	rooms := room.Config{
 		Node: cfg.Node, Kinds: s.roomKinds(), Durability: cfg.Durability, Window: cfg.History,
-		Mailbox: cfg.Mailbox, Idle: cfg.Idle, Limits: cfg.limits(),
+		Mailbox: cfg.Mailbox, Idle: cfg.Idle, KeepDeleted: cmp.Or(cfg.KeepDeleted, defaultKeepDeleted), Limits: cfg.limits(),
 		Actors: s.actors.Root, Store: cfg.Store, Committer: cfg.Committer, Budget: s.budget, Guard: cfg.Guard, Sinks: s.sinks,
-		SendToHubs: s.sendToHubs, Ask: s.ask, Joins: cfg.HookJoins, Logger: s.log, Metrics: s.metrics.rooms,
+		SendToHubs: s.sendToHubs, Ask: s.ask, MayForget: s.mayForget, Joins: cfg.HookJoins, Logger: s.log, Metrics: s.metrics.rooms,
 	}
 	if cfg.Hooks != nil {
 		rooms.Event = hookEvent

@@ -39,7 +39,8 @@ func (l Limits) Kind() actors.Kind {
 		l.Upgraded = func() bool { return true }
 	}
 	return actors.Kind{
-		Name: KindName, Private: true, Storage: actors.MaxStorage, New: func() any { return &stream{Limits: l} },
+		Name: KindName, Private: true, Storage: actors.MaxStorage, DeleteWhenEmpty: true,
+		New: func() any { return &stream{Limits: l} },
 	}
 }
 

@@ -14,7 +14,7 @@ const SubscriptionKind = "durable.subscription"
 // too, and all nodes of a cluster need both.
 func Subscriptions() actors.Kind {
 	hooks := newHooks()
-	return actors.Kind{Name: SubscriptionKind, Private: true, New: func() any { return subscription{hooks} }}
+	return actors.Kind{Name: SubscriptionKind, Private: true, DeleteWhenEmpty: true, New: func() any { return subscription{hooks} }}
 }
 
 // subscription is the behaviour of a room that is a subscription. It wakes a worker when there is

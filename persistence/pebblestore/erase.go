@@ -29,6 +29,7 @@ func (b *batch) erase(room persistence.RoomKey, e *persistence.Erasure) {
 		case err != nil:
 			return err
 		case e.Changes(r):
+			b.noteRemoved(part{prefixRecord, room}, int64(len(value)))
 			b.value = persistence.AppendRecord(b.value[:0], &persistence.Record{Position: r.Position, Time: r.Time})
 			b.set(b.key, b.value)
 		}

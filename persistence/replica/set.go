@@ -90,6 +90,9 @@ func (c Config) Validate() error {
 // counts on it.
 var ErrInUse = errors.New("replica of room is in use")
 
+// ErrNeeded is the ErrInUse that lasts until the ring changes.
+var ErrNeeded = fmt.Errorf("%w: it may be needed", ErrInUse)
+
 // Set holds the replicas that are in use at this node. Any goroutine may call its methods. Only
 // Store and Close wait for the disk, and none waits for the network.
 type Set struct {
@@ -247,8 +250,12 @@ func (s *Set) Forget(key persistence.RoomKey, done func(error)) {
 // forget begins to delete the replica from disk, unless it is in use.
 func (r *replica) forget(done func(error)) {
 	s := r.set
-	if r.core == nil || !r.core.Removable() || r.owner != nil || r.deleted != nil {
+	if r.core == nil || !r.core.Idle() || r.owner != nil || r.deleted != nil {
 		done(ErrInUse)
+		return
+	}
+	if !r.core.Removable() {
+		done(ErrNeeded)
 		return
 	}
 	r.deleted = func(err error) {

@@ -58,7 +58,7 @@ func StillToDeliver(messages []persistence.Record, storage *persistence.Storage)
 	}
 	var items []persistence.Item
 	for i := range messages {
-		if messages[i].Seq > n.done {
+		if messages[i].Seq > n.done && len(messages[i].Data) > 0 {
 			items = append(items, itemOf(messagePrefix, &messages[i]))
 		}
 	}

@@ -129,13 +129,14 @@ func (o *Outbox) readItem(it persistence.Item) {
 }
 
 // addHistory adds the messages that have no items of their own, because they are in the history.
+// Erased ones were delivered before, or have items.
 func (q *queue) addHistory(history []persistence.Record) {
 	after := q.done
 	if n := len(q.records); n > 0 {
 		after = max(after, q.records[n-1].Seq)
 	}
 	for i := range history {
-		if history[i].Seq > after && q.sink != nil {
+		if history[i].Seq > after && len(history[i].Data) > 0 && q.sink != nil {
 			q.add(history[i:i+1:i+1], 0)
 		}
 	}
@@ -195,6 +196,7 @@ type Turn struct {
 	Messages      []persistence.Record
 	Events        []Event
 	Calls         []*Call
+	Erases        bool // messages lose their data in the history
 	Last          bool // the room is about to sleep
 }
 
@@ -264,15 +266,15 @@ func (o *Outbox) Plan(t *Turn) Plan {
 	case !left && (due || t.Last):
 		p.checkpoint.wake = 0
 	}
-	p.computeChange(o)
+	p.computeChange(o, t.Erases)
 	return p
 }
 
 // computeChange computes what the turn stores.
-func (p *Plan) computeChange(o *Outbox) {
+func (p *Plan) computeChange(o *Outbox, erases bool) {
 	var c persistence.Change
 	for i, q := range o.queues {
-		leaving := q.leaving(p.queues[i].added)
+		leaving := q.leaving(p.queues[i].added, erases)
 		p.queues[i].stored, p.queues[i].deleted = len(leaving), len(q.obsolete)
 		for j := range leaving {
 			c.Puts = append(c.Puts, itemOf(q.prefix, &leaving[j]))

@@ -84,9 +84,12 @@ func (q *queue) add(more []persistence.Record, stored int) {
 }
 
 // leaving returns the records that need items of their own when more are added, because they leave
-// the history and are not delivered yet.
-func (q *queue) leaving(more []persistence.Record) []persistence.Record {
+// the history and are not delivered yet. If messages are erased, any of them may leave.
+func (q *queue) leaving(more []persistence.Record, erases bool) []persistence.Record {
 	rest := q.records[q.stored:]
+	if erases {
+		return slices.Concat(rest, more)
+	}
 	newest := uint64(0)
 	if len(more) > 0 {
 		newest = more[len(more)-1].Seq

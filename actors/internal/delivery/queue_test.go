@@ -34,7 +34,7 @@ func TestFullQueueIsCheap(t *testing.T) {
 	if allocs := testing.AllocsPerRun(1000, func() {
 		seq++
 		more[0].Seq = seq
-		if len(q.leaving(more)) != 0 {
+		if len(q.leaving(more, false)) != 0 {
 			t.Fatal("something is to be stored that the history keeps")
 		}
 		q.add(more, 0)

@@ -3,7 +3,6 @@ package hub
 import (
 	"cmp"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/parlor-sse/parlor/persistence"
@@ -62,10 +61,7 @@ type (
 	}
 
 	// Erase says which messages the room's code has erased.
-	Erase struct {
-		Through uint64   // all up to this seq
-		Seqs    []uint64 // and these
-	}
+	Erase = persistence.Erasure
 
 	// CloseStreams asks the hub to end streams.
 	CloseStreams struct {
@@ -89,8 +85,8 @@ type (
 	Lost struct{}
 )
 
-// Has reports whether a message is erased.
-func (m *Erase) Has(seq uint64) bool { return seq <= m.Through || slices.Contains(m.Seqs, seq) }
+// AnyEpoch in State.Past means that a client may have seen the room empty in any epoch.
+const AnyEpoch = 0
 
 // Change says what Presence reports about its people.
 type Change int

@@ -113,7 +113,7 @@ func (w *window) knows(id persistence.Position) bool {
 // knowsStart reports whether a client may have seen the room without messages in that epoch: it is
 // an epoch of this room, and not later than that of the first message.
 func (w *window) knowsStart(epoch uint64) bool {
-	if !w.lineage.Knows(epoch) && !slices.Contains(w.past, epoch) {
+	if epoch == 0 || !w.lineage.Knows(epoch) && !slices.Contains(w.past, epoch) && !slices.Contains(w.past, AnyEpoch) {
 		return false
 	}
 	first, known := w.epochOf(1)
@@ -147,7 +147,7 @@ func (w *window) epochOf(seq uint64) (uint64, bool) {
 // or the id was never given out here.
 func (w *window) whyUnknown(id persistence.Position) string {
 	current := w.lineage.Current()
-	if id.Epoch < current && (w.lineage.Knows(id.Epoch) || slices.Contains(w.past, id.Epoch)) {
+	if id.Epoch != 0 && id.Epoch < current && (w.lineage.Knows(id.Epoch) || slices.Contains(w.past, id.Epoch)) {
 		return resetHistoryLost
 	}
 	return resetUnknownID

@@ -25,6 +25,7 @@ type contact struct {
 	answers bool      // it has confirmed that
 	reaches []string  // nodes that it reaches, from its last heartbeat
 	kinds   []string  // of rooms that its program has, likewise; none if it does not say
+	tidy    uint64    // its Config.Tidy, likewise
 	relay   string    // node that passes on messages to it; empty for none
 	reset   time.Time // when its streams were last ended because it was silent
 }
@@ -43,7 +44,7 @@ func (p *Peers) receiveHeartbeat(node string, m remoting.Message) {
 		c = &contact{mutual: now}
 		p.contacts[node] = c
 	}
-	c.heard, c.reaches, c.kinds = now, msg.Reaches, msg.Kinds
+	c.heard, c.reaches, c.kinds, c.tidy = now, msg.Reaches, msg.Kinds, msg.Tidy
 	if msg.Hears {
 		c.mutual, c.answers = now, true
 	}
@@ -109,7 +110,7 @@ func (p *Peers) SendHeartbeats() {
 	for name, isRecipient := range recipients {
 		if isRecipient {
 			p.send(name, contactService, &rpc.Contact{
-				Hears: hears[name], Reaches: reached[:min(len(reached), maxReached)], Kinds: p.cfg.Kinds,
+				Hears: hears[name], Reaches: reached[:min(len(reached), maxReached)], Kinds: p.cfg.Kinds, Tidy: p.cfg.Tidy(),
 			})
 		}
 	}
@@ -198,6 +199,16 @@ func (p *Peers) LacksKind(node, kind string) bool {
 	defer p.mu.RUnlock()
 	c := p.contacts[node]
 	return c != nil && len(c.kinds) > 0 && !slices.Contains(c.kinds, kind)
+}
+
+// Tidy returns Config.Tidy of another node, as of its last heartbeat. It is 0 for earlier releases.
+func (p *Peers) Tidy(node string) uint64 {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if c := p.contacts[node]; c != nil {
+		return c.tidy
+	}
+	return 0
 }
 
 // Reset ends the streams to and from a node. New ones are opened when there is something to send.

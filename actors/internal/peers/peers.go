@@ -37,6 +37,7 @@ type Config struct {
 	}
 	View   func() *cluster.View // the agreed view; nil while it is not known
 	Kinds  []string             // that this program has; none if there are too many to send
+	Tidy   func() uint64        // version of the ring under which this node has no replicas but its own
 	Remote remoting.Config
 
 	// Request gets the requests from other nodes to rooms here. ToRoom gets messages from hubs

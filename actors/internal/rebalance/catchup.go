@@ -44,7 +44,7 @@ func (r *Rebalancer) pullAll(ctx context.Context, holder string, req *rpc.Pull) 
 			return false
 		}
 		next := time.Now().Add(moveDuration(len(page.Replicas)))
-		if !r.storeAll(ctx, holder, req, page.Replicas) {
+		if len(req.Rooms) == 0 && !r.dropUnlisted(ctx, holder, req, page) || !r.storeAll(ctx, holder, req, page.Replicas) {
 			return false
 		}
 		if page.Next == nil {
@@ -243,7 +243,7 @@ func (r *Rebalancer) roomsFor(
 	}
 	start := startOf(m)
 	for _, key := range rpc.Keys(m.Rooms) {
-		if wanted(key) && cmp.Or(cmp.Compare(key.Kind, start.Kind), cmp.Compare(key.Name, start.Name)) >= 0 {
+		if wanted(key) && compareKeys(key, start) >= 0 {
 			keys = append(keys, key)
 		}
 	}

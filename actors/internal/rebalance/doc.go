@@ -9,5 +9,6 @@
 // A node that joins, or that was restarted, is a learner until it has the rooms that it will hold.
 // It gets digests of them from their owners, page by page. If its disk has the same contents of a
 // room, only the fence is written, so that the replica follows the present owner. Otherwise the
-// learner copies the room. A learner whose disk has nothing asks for the contents at once.
+// learner copies the room. A learner whose disk has nothing asks for the contents at once. The learner
+// deletes the replicas that the owners do not list, so that no deleted room returns with it.
 package rebalance

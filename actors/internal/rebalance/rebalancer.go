@@ -62,6 +62,7 @@ type Rebalancer struct {
 	pending atomic.Int64  // rooms offered and not yet adopted
 	moved   atomic.Uint64 // rooms that others have adopted, or that were copied here
 	done    atomic.Uint64 // newest ring version for which nothing is left to do
+	tidy    atomic.Uint64 // newest ring version under which no obsolete replica was left
 }
 
 // New returns a rebalancer that does nothing yet.
@@ -116,9 +117,7 @@ func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	// A node that is about to hold rooms, or to come back, keeps what it has, because it will need
 	// most of it.
 	if len(v.Rings) == 1 && self != nil && self.Holds() {
-		obsolete := func(key persistence.RoomKey) bool { return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) }
-		// A replica that can't be deleted now is offered again under the next ring.
-		r.offer(ctx, obsolete, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) })
+		r.tidyUp(ctx, v)
 	}
 }
 

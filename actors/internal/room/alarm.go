@@ -48,6 +48,8 @@ func (r *room) runDue() {
 	}
 	switch {
 	case r.alarmRuns:
+	case r.alarm.At != 0 && r.alarm.At <= now && r.dormant:
+		r.start()
 	case r.alarm.At != 0 && r.alarm.At <= now:
 		r.alarmRuns = true
 		r.begin(r.alarmTask(r.alarm, r.cfg.Limits.AlarmRetries))

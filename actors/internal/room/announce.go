@@ -129,7 +129,7 @@ func connectTask(p *hub.Person) *task {
 	s := &Subscriber{Person: *p}
 	item := s.item()
 	return &task{
-		name:    "connect",
+		name:    connectCall,
 		onCrash: &persistence.Change{Puts: []persistence.Item{item}},
 		call: func(t *Turn) error {
 			t.put(item.Key, item.Value)

@@ -35,7 +35,13 @@ type stored struct {
 // effects until the commit.
 func (r *room) endTurn(e taskResult, q *request) {
 	t := e.turn
+	if t.out.deletes {
+		r.leaveTombstone(t)
+	}
 	turn := persistence.Turn{Records: r.number(t.out.messages), Change: t.change()}
+	if erase := t.out.erase; !erase.IsZero() {
+		turn.Erase = &erase
+	}
 	p := pendingTurn{records: turn.Records, out: t.out, request: q, later: q != nil && q.waits}
 	if turn.Change != nil {
 		p.stored = &stored{items: t.storage.Len(), bytes: t.storage.Bytes(), alarm: t.alarm}
@@ -55,6 +61,10 @@ func (r *room) endTurn(e taskResult, q *request) {
 		return
 	}
 	r.answerHeld(t.out.answers)
+	if t.out.deletes { // the fields, work and calls of the room's code end, too
+		r.deleted = true
+		r.fail()
+	}
 }
 
 // commitChange commits a change that does not come from a call.
@@ -109,6 +119,9 @@ func (r *room) append(turn persistence.Turn, p pendingTurn) error {
 		case !p.request.publish.dropped:
 			k.At = turn.Records[0].Position
 		}
+		if turn.Erase != nil && turn.Erase.Keys {
+			r.keys = newKeys(nil)
+		}
 		if p.renews == nil {
 			if err := r.keys.assignSlot(k, p.request.by); err != nil {
 				return err
@@ -120,7 +133,8 @@ func (r *room) append(turn persistence.Turn, p pendingTurn) error {
 		leaves = *p.stored
 	}
 	out := delivery.Turn{
-		Number: number, Epoch: r.epoch, Now: r.now(), Change: turn.Change, Alarm: leaves.alarm, Messages: turn.Records, Last: p.last,
+		Number: number, Epoch: r.epoch, Now: r.now(), Change: turn.Change, Alarm: leaves.alarm, Messages: turn.Records,
+		Erases: turn.Erase != nil, Last: p.last,
 	}
 	for _, e := range p.out.events {
 		out.Events = append(out.Events, delivery.Event{Name: e.name, Data: e.data})
@@ -142,7 +156,10 @@ func (r *room) append(turn persistence.Turn, p pendingTurn) error {
 		}
 		return rpc.ErrUnavailable
 	}
-	r.stored, r.head = leaves, head
+	r.stored, r.head, r.changed = leaves, head, out.Now
+	if len(turn.Records) > 0 && (r.lastUse != 0 || !head.Uneven) {
+		r.lastUse = out.Now
+	}
 	wake := r.outbox.Wake()
 	r.outbox.Accept(&plan)
 	if r.outbox.Wake() != wake {

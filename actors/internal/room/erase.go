@@ -10,8 +10,9 @@ import (
 )
 
 // Messages that the room's code has erased keep their positions in the order, but have no data any
-// more. The room stores which messages these are, for as long as it would have kept them. Each has
-// an item under its seq. After all messages were erased, there is one item instead, with the seq of
+// more. Replicas of earlier releases keep the data, so the room also stores which messages these are,
+// for as long as it would have kept them. Each has an item under its seq.
+// After all messages were erased, there is one item instead, with the seq of
 // the newest message at that time.
 
 const eraseAll = erasedPrefix + "all"
@@ -21,9 +22,6 @@ const EventErased = "erased"
 
 // ErrBadID means that the room has sent no message with this id.
 var ErrBadID = errors.New("malformed or unknown id of a message")
-
-// erases reports whether messages are erased.
-func (e *effects) erases() bool { return e.erase.Through > 0 || len(e.erase.Seqs) > 0 }
 
 // Erase erases the messages with these ids, or all messages so far if there are no ids.
 func (t *Turn) Erase(ids []string) error {

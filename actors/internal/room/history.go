@@ -1,8 +1,6 @@
 package room
 
 import (
-	"slices"
-
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -49,12 +47,9 @@ func (h *history) after(seq uint64, keep hub.Keep) []persistence.Record {
 
 // erase removes the data of messages. Their positions stay.
 func (h *history) erase(m *hub.Erase) {
-	h.records = slices.Clone(h.records)
+	h.records, h.bytes = m.Apply(h.records), 0
 	for i := range h.records {
-		if r := &h.records[i]; m.Has(r.Seq) {
-			h.bytes -= len(r.Data)
-			*r = persistence.Record{Position: r.Position, Time: r.Time}
-		}
+		h.bytes += len(h.records[i].Data)
 	}
 }
 

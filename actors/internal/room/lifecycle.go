@@ -2,6 +2,7 @@ package room
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/delivery"
@@ -25,9 +26,9 @@ func (r *room) opened(c *contents) {
 		r.last.Epoch = c.start
 	}
 	r.history.add(c.History, max(r.cfg.Window, r.kind.Keep.Messages), r.kind.Keep.Messages)
-	if erased := erasedIn(c.Storage); erased.Through > 0 || len(erased.Seqs) > 0 {
-		r.history.erase(&erased)
-	}
+	erased := erasedIn(c.Storage)
+	r.history.erase(&erased)
+	r.lastUse, r.changed, r.tombstone = lastUse(&c.Snapshot), changedAt(&c.Snapshot), numberIn(c.Storage, deletedKey)
 	r.updateStatus()
 	r.keys = newKeys(c.Keys)
 	r.state = starting
@@ -42,6 +43,33 @@ func (r *room) opened(c *contents) {
 	}
 	r.run = run
 	r.storedChanged(&r.stored)
+	if slices.ContainsFunc(c.History, erased.Changes) { // earlier releases have left the data on disk
+		_ = r.append(persistence.Turn{Erase: &erased}, pendingTurn{}) // or the next start does it
+	}
+	if r.dormant = !slices.ContainsFunc(r.stash, r.needsCode); r.dormant {
+		r.serve()
+	} else {
+		r.start()
+	}
+}
+
+// needsCode reports whether the room's code has to start before the room handles the message. It does
+// not start for deleting and forgetting, because it might store something again.
+func (r *room) needsCode(m message) bool {
+	switch what := m.what.(type) {
+	case sweep:
+		return false
+	case wake:
+		return !r.isDeleted() || r.count() > 0
+	case *rpc.Request:
+		return what.GetDelete() == nil
+	}
+	return true
+}
+
+// start starts the room's code, and then opens the room.
+func (r *room) start() {
+	r.state, r.dormant = starting, false
 	if r.run.has.Start == nil {
 		r.serve()
 		return
@@ -80,22 +108,27 @@ func (r *room) refuseAll(err error) {
 	})
 }
 
-// serve begins to handle messages.
+// serve begins to handle messages. A dormant room does so again when its code has started.
 func (r *room) serve() {
 	r.state = open
 	r.updateStatus()
-	r.catchUpHubs()
-	r.presence.awaitAbsent()
-	if r.announced = r.run.has.Connect != nil || r.run.has.Disconnect != nil || r.run.hasHooks; r.announced {
-		r.announcer.open(r.run.storage)
+	if !r.served {
+		r.served = true
+		r.catchUpHubs()
+		r.calls.sendStored()
+		r.cfg.Metrics.Activations.Inc()
 	}
-	r.streamsChanged()
-	r.runDue()
+	if !r.dormant {
+		r.presence.awaitAbsent()
+		if r.announced = r.run.has.Connect != nil || r.run.has.Disconnect != nil || r.run.hasHooks; r.announced {
+			r.announcer.open(r.run.storage)
+		}
+		r.streamsChanged()
+		r.runDue()
+		r.resumeWork()
+	}
 	r.outbox.Deliver(r.last.Seq, r.turn)
-	r.calls.sendStored()
-	r.resumeWork()
-	r.idle.after(r.cfg.Idle, r.trySleep)
-	r.cfg.Metrics.Activations.Inc()
+	r.idle.after(r.idleTimeout(), r.trySleep)
 	stash := r.stash
 	r.stash = nil
 	// After a failure, the next owner gets the rest.
@@ -107,6 +140,20 @@ func (r *room) serve() {
 	}
 }
 
+// idleTimeout returns how long the room has nothing to do before it sleeps.
+func (r *room) idleTimeout() time.Duration {
+	switch {
+	case r.dormant:
+		return 0
+	case r.head.Turn > 0 && r.isDeleted():
+		return min(r.cfg.Idle, r.cfg.KeepDeleted)
+	}
+	return r.cfg.Idle
+}
+
+// firstSleepPause is how long a dormant room waits at first for what keeps it awake.
+const firstSleepPause = 5 * time.Millisecond
+
 // trySleep puts the room to sleep if nothing has happened for a while. Streams stay open, because
 // their hubs hold them, and the room's subscribers are remembered. A room that sends updates stays
 // awake.
@@ -114,19 +161,28 @@ func (r *room) trySleep() {
 	if r.state != open {
 		return
 	}
-	quiet := time.Since(time.Unix(0, r.awake.used.Load()))
-	idle := r.cfg.Budget.IdleTimeout(r.cfg.Idle)
+	quiet, usual := time.Since(time.Unix(0, r.awake.used.Load())), r.idleTimeout()
+	short := r.cfg.Budget.IdleTimeout(r.cfg.Idle)
 	// If there is too little memory, the room does not wait for replicas that are behind, because
 	// most replicas have everything.
-	caughtUp := idle < r.cfg.Idle || r.writer.caughtUp()
-	if r.busy() || quiet < idle || !r.cleanOutbox() || !caughtUp {
-		r.idle.after(max(r.cfg.Idle-quiet, r.cfg.Idle/10), r.trySleep)
+	caughtUp := short < r.cfg.Idle || r.writer.caughtUp()
+	if r.busy() || quiet < min(usual, short) || !r.cleanOutbox() || !caughtUp {
+		r.pause = min(max(2*r.pause, firstSleepPause, usual/10), r.cfg.Idle/10)
+		r.idle.after(max(usual-quiet, r.pause), r.trySleep)
 		return
 	}
+	if r.tryForget() {
+		return
+	}
+	remnant := r.isRemnant()
+	r.remnant = remnant
 	r.sent = r.last.Seq
 	if !r.rooms.sleep(r.awake, r.subscribers) {
 		r.idle.after(r.cfg.Idle/10, r.trySleep)
 		return
+	}
+	if remnant {
+		r.rooms.SweepSoon()
 	}
 	r.outbox.Sleep()
 	r.state = gone
@@ -158,7 +214,9 @@ func (r *room) cleanOutbox() bool {
 // closed ends a room that can't write any more. If a turn is not committed by then, its outcome is
 // unknown.
 func (r *room) closed(err error) {
-	r.ended = err
+	if r.state != forgetting { // otherwise this is the end that the room has asked for
+		r.ended = err
+	}
 	for _, p := range r.pending {
 		if p.number == 0 { // it has changed nothing, so the request can go to the next owner
 			p.fail(err)
@@ -220,24 +278,28 @@ func (r *room) leaveIfDone() {
 		return
 	}
 	r.state = gone
-	// If only the room's replica set has changed, the room starts again here at once, and its hubs
-	// stay attached.
-	stays := r.movedHere()
+	// If only the room's replica set has changed, or if it was deleted, its hubs stay attached.
+	stays := r.movedHere() || r.deleted && r.ended == nil
+	remnant := r.run != nil && r.isRemnant()
 	if stays {
-		r.sent = r.last.Seq
+		r.sent, r.remnant = r.last.Seq, remnant
 		r.rooms.remove(r.awake, r.subscribers)
 	} else {
 		r.rooms.remove(r.awake, nil)
+	}
+	if remnant {
+		r.rooms.SweepSoon()
 	}
 	for _, m := range r.stash {
 		r.redirect(m)
 	}
 	r.stash = nil
 	r.writer.release()
-	if stays {
-		r.rooms.Wake(r.key)
-	} else {
+	switch {
+	case !stays:
 		r.cfg.SendToHubs(r.hubs, r.key, hub.Lost{})
+	case r.ended != nil || r.turn < r.head.Turn || r.count() > 0 || r.head.Alarm.At != 0:
+		r.rooms.Wake(r.key) // there may be something to send, or streams to announce
 	}
 	// The actor handles the messages in its mailbox before it ends.
 	r.cfg.Actors.Poison(r.self)

@@ -61,7 +61,11 @@ func (r *room) release() {
 	}
 	for i := range done {
 		p := &done[i]
-		r.calls.send(p.out.calls)
+		if p.out.deletes {
+			r.sendLastCalls(p.out.calls)
+		} else {
+			r.calls.send(p.out.calls)
+		}
 		r.beginWork(p.out.work)
 		if p.request != nil && !p.later {
 			r.answer(p.request, p)
@@ -88,7 +92,7 @@ func (r *room) sendToHubs(done []pendingTurn) int {
 		if p.stored != nil {
 			r.storedChanged(p.stored)
 		}
-		other = len(p.out.sends)+len(p.out.closes) > 0 || p.out.erases()
+		other = len(p.out.sends)+len(p.out.closes) > 0 || !p.out.erase.IsZero()
 	}
 	if len(records) > 0 {
 		r.last = records[len(records)-1].Position
@@ -97,7 +101,7 @@ func (r *room) sendToHubs(done []pendingTurn) int {
 		r.cfg.Metrics.Published.Add(float64(len(records)))
 	}
 	out := &done[n-1].out
-	if out.erases() {
+	if !out.erase.IsZero() {
 		r.history.erase(&out.erase)
 		r.cfg.SendToHubs(r.hubs, r.key, out.erase)
 	}

@@ -29,6 +29,17 @@ type room struct {
 	stash []message // messages that came before the room was open, or after it failed
 	idle  timer     // runs until the room may sleep
 
+	dormant bool          // its code has not started, because nothing has needed it so far
+	served  bool          // it has been open
+	pause   time.Duration // before a dormant room tries again to sleep
+
+	// Deletion. Times are Unix milliseconds.
+	lifetime  time.Duration // after the last use; 0 for ever
+	lastUse   int64         // as far as it is stored; 0 if unknown
+	changed   int64         // time of the newest turn, as far as it is known
+	tombstone uint64        // value of deletedKey
+	deleted   bool          // the room ends because a turn has deleted it
+
 	writer  turnWriter
 	epoch   uint64 // of new messages
 	lineage persistence.Lineage
@@ -76,7 +87,8 @@ const (
 	starting       // the room's code runs its Start
 	refusing       // the room could not start, and refuses requests for a while
 	open
-	failed // waits for the turns that are being committed, and does nothing else
+	forgetting // its replicas are being removed
+	failed     // waits for the turns that are being committed, and does nothing else
 	gone
 )
 
@@ -86,6 +98,7 @@ func newRoom(rs *Rooms, a *Awake) *room {
 		tasks: make(map[*task]struct{}), inProgress: make(map[[16]byte]*request),
 		working: make(map[string]*Work),
 	}
+	r.lifetime, _ = r.kind.Lifetimes.of(a.Key.Name)
 	if r.subscribers == nil {
 		r.subscribers = newSubscribers()
 	}
@@ -201,8 +214,15 @@ func (r *room) take(m message) {
 
 // handle handles a message to an open room.
 func (r *room) handle(m message) {
+	if r.dormant && r.needsCode(m) {
+		r.stash = append(r.stash, m)
+		r.start()
+		return
+	}
 	r.awake.pending.Add(-1)
-	r.awake.used.Store(time.Now().UnixNano())
+	if _, swept := m.what.(sweep); !swept {
+		r.awake.used.Store(time.Now().UnixNano())
+	}
 	switch what := m.what.(type) {
 	case *rpc.Request:
 		r.handleRequest(m, what)
@@ -214,8 +234,13 @@ func (r *room) handle(m message) {
 		r.changeStreams(what)
 	case wake:
 		r.runDue()
+	case sweep:
+		r.checkLifetime()
 	default:
 		r.cfg.Logger.Error("room got a message it does not know", "type", fmt.Sprintf("%T", what))
+	}
+	if r.lifetime > 0 && m.isUse() {
+		r.noteUse()
 	}
 }
 
@@ -229,6 +254,8 @@ func (r *room) handleRequest(m message, req *rpc.Request) {
 		r.beforeConnect(m, k.Admit)
 	case *rpc.Request_Create:
 		r.create(m)
+	case *rpc.Request_Delete:
+		r.delete(m, k.Delete)
 	default:
 		m.from.answer(r.answerAtOnce(req))
 	}
@@ -297,6 +324,9 @@ func (r *room) storedChanged(s *stored) {
 	r.awake.items.Store(int64(s.items))
 	r.awake.bytes.Store(int64(s.bytes))
 	r.setAlarm(s.alarm)
+	if r.state == open && !r.dormant && r.isDeleted() {
+		r.idle.after(r.idleTimeout(), r.trySleep)
+	}
 }
 
 // recordOverhead is about how many bytes of memory a message needs besides its data.

@@ -32,6 +32,8 @@ type Config struct {
 	Idle       time.Duration
 	Limits     Limits
 
+	KeepDeleted time.Duration // how long a tombstone stays at least
+
 	Actors    *actor.RootContext
 	Place     *rebalance.Placement
 	Store     persistence.Store
@@ -46,6 +48,10 @@ type Config struct {
 	// or at another node.
 	SendToHubs func(hubs map[string]uint64, room persistence.RoomKey, m any)
 	Ask        func(ctx context.Context, m *rpc.Request) (*rpc.Answer, error)
+
+	// MayForget reports whether the replicas of a deleted room may be removed now. When that
+	// becomes true, SweepSoon has to be called.
+	MayForget func(persistence.RoomKey) bool
 
 	// Event returns the JSON of an event about a room, for sinks. It is nil if no sink takes such
 	// events. With Joins, there is an event for each stream that opens or ends, and not only for
@@ -84,8 +90,10 @@ type Metrics struct {
 type Rooms struct {
 	cfg        Config
 	open       func(*room) turnWriter // returns where a room writes its turns
-	stop       chan struct{}          // closed before the last rooms are stopped
-	slept      chan struct{}          // gets a token when a room has gone to sleep
+	ctx        context.Context        // ends before the last rooms are stopped
+	stop       context.CancelFunc
+	remnants   chan struct{} // gets a token when there may be rooms to forget
+	slept      chan struct{} // gets a token when a room has gone to sleep
 	work       sync.WaitGroup
 	dispatcher *dispatcher
 
@@ -100,6 +108,7 @@ type Awake struct {
 	ID  string // object id
 
 	pid         *actor.PID
+	writes      bool         // the message that has woken the room is certain to write
 	subscribers *subscribers // from before the room slept; the room owns them once it runs
 	pending     atomic.Int64 // messages in the mailbox
 
@@ -116,7 +125,8 @@ type Awake struct {
 
 // New returns the rooms of a node, none of which is awake.
 func New(cfg Config) *Rooms {
-	rs := &Rooms{cfg: cfg, stop: make(chan struct{}), slept: make(chan struct{}, 1), awake: make(map[persistence.RoomKey]*Awake), asleep: make(map[persistence.RoomKey]*subscribers)}
+	rs := &Rooms{cfg: cfg, remnants: make(chan struct{}, 1), slept: make(chan struct{}, 1), awake: make(map[persistence.RoomKey]*Awake), asleep: make(map[persistence.RoomKey]*subscribers)}
+	rs.ctx, rs.stop = context.WithCancel(context.Background())
 	rs.dispatcher = newDispatcher()
 	rs.open = rs.openLocal
 	if cfg.Replicas != nil {
@@ -125,12 +135,22 @@ func New(cfg Config) *Rooms {
 	return rs
 }
 
-// Open begins to wake rooms whose alarm is due.
-func (rs *Rooms) Open() { rs.work.Go(rs.watch) }
+// Open begins to wake rooms whose alarm is due, and to sweep.
+func (rs *Rooms) Open() {
+	rs.work.Go(rs.watch)
+	rs.work.Go(rs.sweepRemnants)
+	for _, kind := range rs.cfg.Kinds {
+		for pattern, lifetime := range kind.Lifetimes {
+			if lifetime > 0 {
+				rs.work.Go(func() { rs.sweepLifetimes(kind, pattern) })
+			}
+		}
+	}
+}
 
 // message is a message to a room, with the function that takes the answer.
 type message struct {
-	what any // *rpc.Request, wake, or a message from a hub
+	what any // *rpc.Request, wake, sweep, or a message from a hub
 	from answerer
 }
 
@@ -179,7 +199,7 @@ func (rs *Rooms) send(key persistence.RoomKey, m message) {
 			rs.refuse(key, m, err)
 			return
 		}
-		r = &Awake{Key: key, ID: key.ObjectID(), subscribers: rs.asleep[key]}
+		r = &Awake{Key: key, ID: key.ObjectID(), subscribers: rs.asleep[key], writes: m.writes()}
 		r.pid = rs.cfg.Actors.Spawn(actor.PropsFromProducer(func() actor.Actor { return newRoom(rs, r) }, actor.WithDispatcher(rs.dispatcher)))
 		rs.awake[key] = r
 		delete(rs.asleep, key)
@@ -189,12 +209,9 @@ func (rs *Rooms) send(key persistence.RoomKey, m message) {
 
 // mayWake returns an error if the room can't be woken here.
 func (rs *Rooms) mayWake(key persistence.RoomKey) error {
-	select {
-	case <-rs.stop:
-		return rpc.ErrUnavailable
-	default:
-	}
 	switch {
+	case rs.ctx.Err() != nil:
+		return rpc.ErrUnavailable
 	case rs.cfg.Kinds[key.Kind] == nil:
 		return rpc.ErrNoKind
 	case !rs.cfg.Place.Owns(key):
@@ -220,6 +237,12 @@ func (rs *Rooms) enqueue(r *Awake, m message) {
 func (m message) isRequest() bool {
 	_, ok := m.what.(*rpc.Request)
 	return ok
+}
+
+// writes reports whether the message is certain to change a room that has nothing.
+func (m message) writes() bool {
+	req, _ := m.what.(*rpc.Request)
+	return req.GetPublish() != nil || req.GetCreate() != nil
 }
 
 // refuse answers a message that no room gets, if the sender wants an answer.
@@ -250,6 +273,9 @@ func (rs *Rooms) detachAsleep(key persistence.RoomKey, d hub.Detach) bool {
 	s.detach(d)
 	if len(s.hubs) == 0 {
 		delete(rs.asleep, key)
+		if s.remnant {
+			rs.SweepSoon()
+		}
 	}
 	return true
 }
@@ -301,7 +327,7 @@ func (rs *Rooms) removeLocked(r *Awake, s *subscribers) {
 
 // Close stops all rooms. No room wakes after that.
 func (rs *Rooms) Close() {
-	close(rs.stop)
+	rs.stop()
 	rs.dispatcher.close()
 	rs.work.Wait()
 	var stopping []actor.Future
@@ -325,6 +351,13 @@ func (rs *Rooms) IsAwake(key persistence.RoomKey) bool {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
 	return rs.awake[key] != nil
+}
+
+// inUse reports whether the room is awake here, and whether it sleeps while hubs follow it.
+func (rs *Rooms) inUse(key persistence.RoomKey) (awake, followed bool) {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.awake[key] != nil, rs.asleep[key] != nil
 }
 
 // Count returns how many rooms are awake, and the bytes that they have stored.

@@ -25,6 +25,9 @@ type Kind struct {
 	Storage int           // bytes that one room may store
 	Limit   time.Duration // that one call may take
 	New     func() Behaviour
+
+	Lifetimes       Lifetimes
+	DeleteWhenEmpty bool // a room that stores nothing and has no alarm counts as deleted
 }
 
 // Behaviour is the code of a room. Functions that it does not have are nil. Calls of one room never
@@ -98,6 +101,12 @@ type task struct {
 	request  *request                // that the call is for; nil for none
 	original message                 // the request, for the next owner if the call is never made
 }
+
+// Names of the calls in which a room can't be deleted.
+const (
+	startCall   = "start"
+	connectCall = "connect"
+)
 
 // taskResult is the result of a call, for the room's actor.
 type taskResult struct {
@@ -199,7 +208,7 @@ func (r *runner) keepResult(e *taskResult) {
 	case e.crashed:
 		r.closed = true
 	case e.err == nil && !r.closed:
-		r.storage, r.alarm = e.turn.storage, e.turn.alarm
+		r.storage, r.alarm, r.closed = e.turn.storage, e.turn.alarm, e.turn.out.deletes
 		r.calling.Add(int64(len(e.turn.out.calls)))
 		for _, c := range e.turn.out.calls {
 			if c.then != nil {
@@ -251,12 +260,14 @@ func (r *runner) renew(t *Turn) error {
 	if r.behaviour.Start == nil {
 		return nil
 	}
+	defer func(name string) { t.name = name }(t.name)
+	t.name = startCall
 	return t.call(func() error { return r.behaviour.Start(t) })
 }
 
 // startTask calls the behaviour's Start.
 func startTask() *task {
-	return &task{name: "start", call: func(t *Turn) error {
+	return &task{name: startCall, call: func(t *Turn) error {
 		return t.call(func() error { return t.run.behaviour.Start(t) })
 	}, after: (*room).started}
 }

@@ -20,6 +20,7 @@ type subscribers struct {
 
 	sent      uint64 // seq of the newest message that the hubs were sent; set when the room sleeps
 	announced bool   // the room's code or sinks are told about streams
+	remnant   bool   // the room can be forgotten when the last hub has left; set when the room sleeps
 
 	watching map[string]struct{} // hubs that want to know who is on the room; nil for none
 	away     map[string]absent   // hubs that have just detached; nil while none watches
@@ -160,10 +161,13 @@ func (r *room) toHub(node string, link uint64, m any) {
 }
 
 // catchUpHubs sends the hubs that stayed attached what was committed meanwhile. When the room
-// started again, some messages may still have been in progress.
+// started again, some messages or an erasure may still have been in progress.
 func (r *room) catchUpHubs() {
 	if len(r.hubs) > 0 && r.last.Seq > r.sent {
 		r.cfg.SendToHubs(r.hubs, r.key, hub.Messages(r.history.after(r.sent, r.kind.Keep)))
+		if erased := erasedIn(r.run.currentStorage()); !erased.IsZero() {
+			r.cfg.SendToHubs(r.hubs, r.key, erased)
+		}
 	}
 }
 

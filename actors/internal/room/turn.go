@@ -72,6 +72,7 @@ type effects struct {
 	events   []event // about the room, for sinks
 	work     []*Work // to begin
 	erase    hub.Erase
+	deletes  bool // the room is deleted, and ends
 }
 
 // seen reports whether the turn has effects outside of the room, besides its messages.

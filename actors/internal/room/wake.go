@@ -24,7 +24,7 @@ func (rs *Rooms) watch() {
 	poll := time.After(0)
 	for {
 		select {
-		case <-rs.stop:
+		case <-rs.ctx.Done():
 			return
 		case <-poll:
 			due := rs.wakeForAlarms()

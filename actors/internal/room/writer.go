@@ -1,6 +1,9 @@
 package room
 
 import (
+	"slices"
+
+	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replica"
@@ -22,6 +25,10 @@ type turnWriter interface {
 	reachable() bool
 	// caughtUp reports whether the room may sleep, because all its replicas are up to date.
 	caughtUp() bool
+	// vacant reports whether no disk has anything of the room.
+	vacant() bool
+	// forget tries to remove the room from all disks, and then calls the room's method closed.
+	forget()
 	// release ends the use of the writer. After that, it does not call the room any more.
 	release()
 }
@@ -39,16 +46,19 @@ type contents struct {
 }
 
 // localWriter writes to this node's disk alone.
-type localWriter struct{ room *room }
+type localWriter struct {
+	room   *room
+	fenced bool // the room has a fence from a time in a cluster; set before the room is opened
+}
 
 func (rs *Rooms) openLocal(r *room) turnWriter {
-	w := localWriter{r}
+	w := &localWriter{room: r}
 	go w.load()
 	return w
 }
 
 // load reads the room when there is enough memory for it.
-func (w localWriter) load() {
+func (w *localWriter) load() {
 	c, err := w.read()
 	w.room.post(func() {
 		if err != nil {
@@ -59,9 +69,9 @@ func (w localWriter) load() {
 	})
 }
 
-func (w localWriter) read() (*contents, error) {
+func (w *localWriter) read() (*contents, error) {
 	r, log := w.room, w.room.cfg.Logger
-	if !r.cfg.Budget.Wait(r.rooms.stop, func() bool { return true }) {
+	if !r.cfg.Budget.Wait(r.rooms.ctx.Done(), func() bool { return true }) {
 		return nil, rpc.ErrOverloaded
 	}
 	state, err := r.cfg.Store.Load(r.key)
@@ -78,27 +88,47 @@ func (w localWriter) read() (*contents, error) {
 		lineage:  state.Lineage, replicas: 1, replicaSetSize: 1, damaged: state.Damaged,
 	}
 	life := r.cfg.Store.Life()
-	if c.lineage.Current() < life.Epoch {
-		c.lineage = c.lineage.Begin(life.Epoch, c.Last.Seq+1)
+	least := life.Epoch
+	if c.Last.Seq == 0 { // a room of this name may have been deleted in this life
+		least = max(least, state.Floor+1)
 	}
-	c.epoch, c.start, c.past = c.lineage.Current(), c.lineage.Current(), life.Past
+	if c.lineage.Current() < least {
+		c.lineage = c.lineage.Begin(least, c.Last.Seq+1)
+	}
+	c.epoch, c.start, c.past = c.lineage.Current(), life.Epoch, append(slices.Clip(life.Past), life.Epoch)
+	w.fenced = state.Fence != persistence.Fence{}
 	return c, nil
 }
 
 // Committed implements persistence.Owner.
-func (w localWriter) Committed(n int, err error) {
+func (w *localWriter) Committed(n int, err error) {
 	w.room.post(func() { w.room.committed(n, 1, 1, err) })
 }
 
-func (w localWriter) append(t persistence.Turn, head persistence.Head) error {
+func (w *localWriter) append(t persistence.Turn, head persistence.Head) error {
 	return w.room.cfg.Committer.Submit(persistence.Write{Room: w.room.key, Turn: &t, Head: head}, w)
 }
 
-func (w localWriter) full() bool      { return w.room.cfg.Committer.Full() }
-func (w localWriter) confirm() bool   { return true }
-func (w localWriter) reachable() bool { return true }
-func (w localWriter) caughtUp() bool  { return true }
-func (w localWriter) release()        {}
+func (w *localWriter) vacant() bool { return w.room.head.Turn == 0 && !w.fenced }
+
+func (w *localWriter) forget() {
+	r := w.room
+	if err := r.cfg.Committer.Submit(persistence.Write{Room: r.key, Forget: true, Floor: r.epoch}, forgetter{r}); err != nil {
+		r.closed(err)
+	}
+}
+
+// forgetter ends a room when the disk has forgotten it.
+type forgetter struct{ room *room }
+
+// Committed implements persistence.Owner.
+func (f forgetter) Committed(_ int, err error) { f.room.post(func() { f.room.closed(err) }) }
+
+func (w *localWriter) full() bool      { return w.room.cfg.Committer.Full() }
+func (w *localWriter) confirm() bool   { return true }
+func (w *localWriter) reachable() bool { return true }
+func (w *localWriter) caughtUp() bool  { return true }
+func (w *localWriter) release()        {}
 
 // replicatedWriter writes to the disks of the replica set.
 type replicatedWriter struct {
@@ -112,7 +142,11 @@ type replicatedWriter struct {
 
 func (rs *Rooms) openReplicated(r *room) turnWriter {
 	w := &replicatedWriter{room: r}
-	w.own = rs.cfg.Replicas.Acquire(r.key, w)
+	if r.awake.writes {
+		w.own = rs.cfg.Replicas.Acquire(r.key, w)
+	} else {
+		w.own = rs.cfg.Replicas.Peek(r.key, w)
+	}
 	return w
 }
 
@@ -133,11 +167,14 @@ func (w *replicatedWriter) confirm() bool {
 
 func (w *replicatedWriter) reachable() bool { return w.own.Reachable() }
 func (w *replicatedWriter) caughtUp() bool  { return w.own.CaughtUp() }
+func (w *replicatedWriter) vacant() bool    { return w.own.Vacant() }
+func (w *replicatedWriter) forget()         { w.own.Forget() }
 func (w *replicatedWriter) release()        { w.own.Release() }
 
 // Owned implements replica.Owner.
 func (w *replicatedWriter) Owned(e replication.Owned) {
-	c := &contents{Snapshot: e.Snapshot, epoch: e.Epoch, lineage: e.Snapshot.Lineage, past: []uint64{e.Birth}, start: e.Birth}
+	// No disk knows under which epochs the room was read while it was vacant.
+	c := &contents{Snapshot: e.Snapshot, epoch: e.Epoch, lineage: e.Snapshot.Lineage, past: []uint64{e.Birth, hub.AnyEpoch}, start: e.Birth}
 	if sets := w.room.cfg.Place.ReplicaSets(w.room.key); len(sets) > 0 {
 		newest := sets[len(sets)-1]
 		c.replicas, c.replicaSetSize = newest.Quorum(), len(newest.Members)
