@@ -129,7 +129,8 @@ type MemberInfo struct {
 	State   string   `json:"state"`
 	Self    bool     `json:"self"`
 
-	HTTP     string `json:"http,omitempty"`   // where the node serves clients
+	HTTP     string `json:"http,omitempty"` // where the node serves clients
+	Zone     string `json:"zone,omitempty"`
 	Leader   bool   `json:"leader,omitempty"` // it leads the nodes that decide about the ring
 	Voter    bool   `json:"voter,omitempty"`  // it is one of those nodes
 	Life     uint64 `json:"life,omitempty"`   // of its store
@@ -151,6 +152,14 @@ type RingInfo struct {
 	Quorate  bool         `json:"quorate"`           // this node is in contact with a leader
 	Handover HandoverInfo `json:"handover"`
 	Waiting  string       `json:"waiting,omitempty"` // why there is no leader, and what to do
+
+	Replicas int          `json:"replicas,omitempty"` // that a room should have
+	Absent   []AbsentNode `json:"absent,omitempty"`   // nodes that the cluster misses
+
+	// WaitingRooms counts the rooms that wait for absent nodes and have a replica at a node that is
+	// here. UnseenRooms estimates how many more have none.
+	WaitingRooms int `json:"waitingRooms,omitempty"`
+	UnseenRooms  int `json:"unseenRooms,omitempty"`
 }
 
 // HandoverInfo says how many rooms this node has yet to give to other nodes, or to get from them.

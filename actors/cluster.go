@@ -88,19 +88,24 @@ func (s *System) openCluster(rooms *room.Config) error {
 		return err
 	}
 	rooms.Replicas = c.replicas
-	c.handover = rebalance.New(rebalance.Config{
+	moves := rebalance.Config{
 		Node: cfg.Node, Place: s.place, Store: cfg.Store, Replicas: c.replicas, Members: cfg.Cluster,
 		View: c.view, Changed: c.changed, Applied: c.applied.Load,
 		Send: c.peers.SendToReplica, SendLarge: c.peers.SendReplicas,
 		Awake: func(key persistence.RoomKey) bool { return s.rooms.IsAwake(key) }, Confirm: c.confirmOwned,
-		Postponed: s.metrics.handoverBusy, Logger: s.log,
-	})
+		Counted: func(cluster.Tally) {},
+		NoSpace: s.metrics.noSpace, Postponed: s.metrics.handoverBusy, Logger: s.log,
+	}
+	if full, ok := cfg.Cluster.(fullMembership); ok {
+		moves.Counted, moves.Space = full.SetTally, full.Space
+	}
+	c.handover = rebalance.New(moves)
 	return nil
 }
 
 // join begins to answer other nodes and to follow the ring.
 func (c *clustered) join() {
-	c.peers.Serve(c.replicas.Receive)
+	c.peers.Serve(c.handover.Receive)
 	c.work.Go(c.follow)
 	c.work.Go(c.sendHeartbeats)
 	c.handover.Open()
@@ -142,7 +147,7 @@ func (c *clustered) follow() {
 // are done with moving rooms. Rooms are not told then, because they would begin to move again.
 func (c *clustered) apply(v *cluster.View) {
 	s := c.system
-	if old := s.place.Current(); old != nil && slices.Equal(old.Rings, v.Rings) {
+	if old := s.place.Current(); old != nil && slices.Equal(old.Rings, v.Rings) && slices.Equal(old.Waiting, v.Waiting) && old.Format == v.Format {
 		s.place.Set(v)
 		return
 	}

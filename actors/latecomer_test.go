@@ -3,12 +3,11 @@ package actors_test
 import (
 	"slices"
 	"testing"
-	"time"
 )
 
 // TestLastHolderComesBackLate kills the only node that has all messages of a room, while the others
-// still copy them. They continue with the messages that they have. When the node comes back later,
-// its additional messages no longer count, so no id is used for two messages.
+// still copy them. When it is given up, they continue with the messages that they have. When it comes
+// back later, its additional messages no longer count, so no id is used for two messages.
 func TestLastHolderComesBackLate(t *testing.T) {
 	t.Parallel()
 	f := newCluster(t, "n1", "n2", "n3")
@@ -27,8 +26,6 @@ func TestLastHolderComesBackLate(t *testing.T) {
 	}
 	publish("n1", 1, 3)
 	// Nodes that have only joined, and whose system is not started, copy nothing.
-	f.Node("n2").Config.GoneAfter = time.Second
-	f.Node("n3").Config.GoneAfter = time.Second
 	f.kill("n2")
 	f.Ring("n1", "n3")
 	f.join("n2")
@@ -40,6 +37,10 @@ func TestLastHolderComesBackLate(t *testing.T) {
 	publish("n1", 4, 6)
 	f.kill("n1")
 
+	f.Eventually("n1 is given up", func() bool {
+		loss, err := f.Node("n2").LossOf(ctx(t), []string{"n1"})
+		return err == nil && loss.AllHolders && f.Node("n2").GiveUp(ctx(t), []string{"n1"}) == nil
+	})
 	f.Ring("n2", "n3")
 	f.serve("n2", "n3")
 	publish("n2", 7, 8)

@@ -29,6 +29,16 @@ type Membership interface {
 	Members() []cluster.MemberStatus
 }
 
+// fullMembership has further methods of a *cluster.Cluster, which a Membership need not have.
+type fullMembership interface {
+	Absent() []cluster.AbsentNode
+	WaitingRooms() (counted, unseen int)
+	SetTally(cluster.Tally)
+	Space() (cluster.Space, error)
+}
+
+var _ fullMembership = (*cluster.Cluster)(nil)
+
 // Upgraded reports whether all nodes run this release or a later one, so that its new formats may be
 // stored and sent. It is always true for a node without a cluster. It never blocks.
 func (s *System) Upgraded() bool { return s.place.Current().Upgraded() }
@@ -48,17 +58,22 @@ func (s *System) Members() RingInfo {
 	info := RingInfo{Quorate: s.cfg.Cluster.Quorate(), Handover: HandoverInfo(s.cluster.handover.Progress())}
 	if v != nil {
 		info.Version, info.Leader, info.Cluster, info.Rings = v.Ring().Version(), v.Leader, v.Cluster, len(v.Rings)
+		info.Replicas = v.Replicas
 	}
 	if c, ok := s.cfg.Cluster.(interface{ Waiting() string }); ok {
 		info.Waiting = c.Waiting()
+	}
+	if c, ok := s.cfg.Cluster.(fullMembership); ok {
+		info.Absent = c.Absent()
+		info.WaitingRooms, info.UnseenRooms = c.WaitingRooms()
 	}
 	routes, missing := s.cluster.peers.Routes(), s.cluster.peers.MissingKinds()
 	for _, m := range s.cfg.Cluster.Members() {
 		info.Members = append(info.Members, MemberInfo{
 			Name: m.Name, Address: m.Address, Roles: roleNames(m.Roles), State: m.State, Self: m.Self,
-			HTTP: m.HTTP, Leader: m.Leader, Voter: m.Voter, Life: m.Life,
+			HTTP: m.HTTP, Zone: m.Zone, Leader: m.Leader, Voter: m.Voter, Life: m.Life,
 			Handover: m.Handover || info.Rings == 1, // nothing older is left to hand over
-			Problem:  cmp.Or(problemOf(m, routes), kindProblem(m.Name, missing)),
+			Problem:  cmp.Or(problemOf(m, routes), kindProblem(m.Name, missing), m.Pending),
 		})
 	}
 	return info

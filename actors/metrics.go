@@ -26,6 +26,7 @@ type metrics struct {
 	retried      prometheus.Counter
 	refills      *prometheus.CounterVec
 	handoverBusy prometheus.Counter
+	noSpace      prometheus.Counter
 }
 
 func newMetrics(s *System) *metrics {
@@ -48,6 +49,7 @@ func newMetrics(s *System) *metrics {
 		retried:      set.Counter("retried_total", "Requests that a node made again, because their room was moving or unreachable."),
 		refills:      set.CounterVec("refills_total", "Times that hubs asked the owners of their rooms for what they missed, by reason.", "reason"),
 		handoverBusy: set.Counter("handover_busy_total", "Requests to move replicas that were postponed."),
+		noSpace:      set.Counter("copies_refused_total", "Times that this node took no copy of a room, because too little of its disk would stay free."),
 	}
 	m.peers = peers.Metrics{
 		LinkBreaks:   set.CounterVec("link_breaks_total", "Streams to owners (up) and from hubs (down) that ended, by end and reason.", "end", "reason"),

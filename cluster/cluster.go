@@ -45,7 +45,9 @@ type Cluster struct {
 
 	readiness readiness
 	leaving   atomic.Bool
+	slow      atomic.Bool            // see watchPace
 	trouble   atomic.Pointer[string] // why this node can't own rooms at the moment; may be nil
+	counted   atomic.Pointer[Tally]  // see SetTally; may be nil
 	updating  sync.Mutex             // locked by updateMeta, so that older metadata never replaces newer
 	closing   sync.Once
 	closed    error // the result of Close
@@ -139,11 +141,11 @@ func (c *Cluster) open() (err error) {
 	c.work.Go(func() { c.joiner.form(c.ctx, joined) })
 	c.work.Go(func() { c.joiner.introduce(c.ctx, c.contact.isConfirmed) })
 	for _, run := range []func(context.Context){
-		c.follow, c.publish, c.watchName, c.logWaiting,
+		c.follow, c.publish, c.watchName, c.logWaiting, c.logAbsent, c.watchPace,
 		c.contact.confirm, c.contact.askOthers,
 		c.detector.confirmCrashes, c.detector.holdConnections,
 		c.reporter.report,
-		c.leader.lead, c.leader.checkServers, c.leader.watchDisk,
+		c.leader.lead, c.leader.checkServers, c.leader.watchDisk, c.leader.space.ask,
 	} {
 		c.work.Go(func() { run(c.ctx) })
 	}
@@ -169,7 +171,7 @@ func (c *Cluster) makeJobs() {
 	}
 	c.leader = leader{
 		self: self, rules: rules, log: c.log, metrics: c.metrics, record: c.record, node: c.node, net: &c.net, tracker: c.tracker,
-		detector: &c.detector, trouble: c.Trouble, wake: make(chan struct{}, 1), reports: map[string]report{},
+		space: newSpaceCheck(&c.net, c.log), detector: &c.detector, trouble: c.Trouble, wake: make(chan struct{}, 1), reports: map[string]report{},
 	}
 }
 

@@ -268,39 +268,24 @@ func failure(t *testing.T, n *clustertest.Net, name string) error {
 	}
 }
 
-func TestNewcomersThatDoNotFit(t *testing.T) {
-	for name, c := range map[string]struct {
-		node   string
-		change func(*cluster.Config)
-		says   string
-	}{
-		"name":     {"n2", func(c *cluster.Config) {}, "in use"},
-		"replicas": {"n4", func(c *cluster.Config) { c.Replicas = 5 }, "replicas"},
-		"history":  {"n4", func(c *cluster.Config) { c.History = 11 }, "history"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			n := three(t)
-			other := clustertest.New(t, func(cfg *cluster.Config) {
-				cfg.Join = n.Node("n1").Config.Join
-				cfg.Expect = 3
-				cfg.Name = n.Node("n1").Config.Name
-				c.change(cfg)
-			}, c.node)
-			other.Start(c.node)
-			if err := failure(t, other, c.node); !strings.Contains(err.Error(), c.says) {
-				t.Fatalf("the newcomer says %q", err)
-			}
-			other.Close()
-			n.Ring("n1", "n2", "n3")
-			for _, name := range n.Running() {
-				select {
-				case err := <-n.Node(name).Failed():
-					t.Fatalf("%s failed: %v", name, err)
-				default:
-				}
-			}
-		})
+func TestNewcomerWithATakenName(t *testing.T) {
+	t.Parallel()
+	n := three(t)
+	other := clustertest.New(t, func(cfg *cluster.Config) {
+		cfg.Join, cfg.Expect, cfg.Name = n.Node("n1").Config.Join, 3, n.Node("n1").Config.Name
+	}, "n2")
+	other.Start("n2")
+	if err := failure(t, other, "n2"); !strings.Contains(err.Error(), "in use") {
+		t.Fatalf("the newcomer says %q", err)
+	}
+	other.Close()
+	n.Ring("n1", "n2", "n3")
+	for _, name := range n.Running() {
+		select {
+		case err := <-n.Node(name).Failed():
+			t.Fatalf("%s failed: %v", name, err)
+		default:
+		}
 	}
 }
 
@@ -319,18 +304,18 @@ func TestForeignCluster(t *testing.T) {
 	n.Ring("n1", "n2", "n3")
 }
 
-func TestSettingsAreFixedWhenTheClusterIsFormed(t *testing.T) {
+func TestSettingsChangeButTheNameDoesNot(t *testing.T) {
 	t.Parallel()
 	n := clustertest.New(t, func(c *cluster.Config) { c.Join = nil }, "n1")
 	n.Start("n1")
 	n.Ring("n1")
 	n.Kill("n1")
+	n.Node("n1").Config.Replicas, n.Node("n1").Config.History = 5, 50
+	n.Start("n1")
+	n.Eventually("the new settings", func() bool { return n.Node("n1").View().Replicas == 5 && n.Node("n1").View().History == 50 })
+	n.Kill("n1")
 	cfg := n.Node("n1").Config
-	cfg.Replicas = 5
-	if c, err := cluster.Open(cfg); err == nil || !strings.Contains(err.Error(), "replicas") {
-		t.Fatalf("opened %v, %v", c, err)
-	}
-	cfg.Replicas, cfg.Node = 3, "n9"
+	cfg.Node = "n9"
 	if c, err := cluster.Open(cfg); err == nil || !strings.Contains(err.Error(), "n9") {
 		t.Fatalf("opened %v, %v", c, err)
 	}

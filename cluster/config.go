@@ -38,9 +38,19 @@ type Config struct {
 	Join      []string // host:port of gossip at other nodes
 	Expect    int      // number of nodes with which a new cluster begins, 1..64; zero: 1
 
-	Roles    []Role
-	Replicas int // replicas of a room, 1..7; the same on all nodes; zero: 3
-	History  int // messages that a room keeps; the same on all nodes
+	Roles []Role
+	Zone  string // nodes that may fail together have the same one; empty: it fails alone
+
+	// A new cluster needs the same Replicas and History on all nodes. Later, it adopts a value when
+	// all nodes with rooms are set to it.
+	Replicas int // replicas of a room, 1..7; zero: 3
+	History  int // messages that a room keeps
+
+	// Space returns the space on the disk of the store. Nil: there is always enough.
+	Space func() (Space, error)
+	// Hangs returns for how long a write of the store has been waiting for the disk. It must not
+	// block, and may be nil.
+	Hangs func() time.Duration
 
 	Dir  string      // data directory; created if missing
 	Name string      // name of the cluster; nodes with another one are ignored; empty: parlor
@@ -51,7 +61,7 @@ type Config struct {
 	// DeadAfter is how long gossip has to report a node as dead before the ring changes.
 	// Zero: 1 s.
 	DeadAfter time.Duration
-	// GoneAfter is how long a removed node has to be away before its disk counts as lost.
+	// GoneAfter is how long a removed node has to be away before other nodes copy its rooms.
 	// Zero: 10 min.
 	GoneAfter time.Duration
 
@@ -64,6 +74,7 @@ const (
 	MaxExpect   = 64
 	MaxReplicas = 7
 	MaxJoin     = 64
+	MaxZone     = 63    // bytes, as a label of Kubernetes
 	MaxPort     = 65533 // of Bind: two ports follow it
 )
 
@@ -110,6 +121,7 @@ func (c Config) Validate() error {
 	check(c.Expect < 0 || c.Expect > MaxExpect, "expect %d: between 1 and %d", c.Expect, MaxExpect)
 	check(c.Replicas < 0 || c.Replicas > MaxReplicas, "replicas %d: between 1 and %d", c.Replicas, MaxReplicas)
 	check(c.History < 0 || c.History > 1<<16-1, "history %d: between 0 and %d", c.History, 1<<16-1)
+	check(len(c.Zone) > MaxZone, "zone %q: at most %d bytes", c.Zone, MaxZone)
 	check(c.Dir == "", "dir is empty")
 	check(c.DeadAfter < 0, "dead after %v", c.DeadAfter)
 	check(c.GoneAfter < 0, "gone after %v", c.GoneAfter)

@@ -26,14 +26,7 @@ type leaderContact struct {
 }
 
 // isConfirmed reports whether a leader has confirmed the view since the start.
-func (c *leaderContact) isConfirmed() bool {
-	select {
-	case <-c.confirmed:
-		return true
-	default:
-		return false
-	}
-}
+func (c *leaderContact) isConfirmed() bool { return isClosed(c.confirmed) }
 
 // confirmEvery is how often a node asks which document is the newest.
 const confirmEvery = 50 * time.Millisecond
@@ -163,6 +156,9 @@ func (c *leaderContact) askOne(node string) bool {
 func (c *leaderContact) unreachableLeader() string {
 	if time.Since(c.tracker.began) < outOfContact {
 		return "" // the leader may not know this node yet
+	}
+	if self, _ := c.tracker.peer(c.self); self.Meta.Trouble != "" {
+		return "" // the leader leaves such a node out
 	}
 	if relayed := c.relayed.Load(); relayed.fresh() && !c.node.InContact(outOfContact) {
 		return relayed.Leader

@@ -70,7 +70,7 @@ func (j *joiner) bootstrap() error {
 		return nil
 	}
 	var servers []agree.Server
-	for _, m := range proposal.Members[:min(len(proposal.Members), agree.MaxVoters)] {
+	for _, m := range agree.FirstVoters(proposal.Members) {
 		if m.Name == j.cfg.Node && m.Raft != j.node.Store() {
 			return nil // this node had started it before its store was deleted; other nodes have it
 		}
@@ -192,6 +192,8 @@ func findConflict(caller, other identity) *conflict {
 			q.newcomer = other.Node
 		}
 		q.sentence = fmt.Sprintf("node %q runs an earlier release of Parlor than its cluster, whose data it can't read: start it with the release of the other nodes", q.newcomer)
+	case min(caller.Format, other.Format) > 0 && (caller.Cluster != "" || other.Cluster != ""):
+		return nil // the settings of a cluster can be changed node by node; see checkSettings
 	case caller.Replicas != other.Replicas:
 		q.code = "replicas"
 		q.sentence = fmt.Sprintf("node %q is set to %d replicas, and %q to %d: all nodes need the same",

@@ -38,6 +38,7 @@ type leader struct {
 	net      *network
 	tracker  *tracker
 	detector *crashDetector
+	space    *spaceCheck
 	trouble  func() string // see Cluster.Trouble
 	wake     chan struct{} // has a token while there may be something to do
 
@@ -186,10 +187,13 @@ var changes = map[agree.Reason]string{
 	agree.ReasonLeave:     "nodes are stopping, so others take their rooms",
 	agree.ReasonJoin:      "nodes join and copy rooms",
 	agree.ReasonPromote:   "nodes have copied their rooms and are full members now",
-	agree.ReasonReplace:   "all nodes with rooms are lost permanently, so others continue with the rooms that they had copied",
+	agree.ReasonCopy:      "other nodes copy the rooms of absent ones",
+	agree.ReasonForget:    "nodes without rooms have been away for long, and are no longer expected",
+	agree.ReasonZone:      "nodes have new zones, so rooms move",
+	agree.ReasonReplicas:  "all nodes are set to another number of replicas, so the cluster adopts it",
+	agree.ReasonHistory:   "all nodes are set to another history now",
 	agree.ReasonReturn:    "nodes that were stopping are back",
-	agree.ReasonLost:      "nodes have been away for so long that their disks count as lost",
-	agree.ReasonFound:     "nodes whose disks counted as lost are back",
+	agree.ReasonFound:     "nodes that were given up are back",
 	agree.ReasonMoved:     "nodes have new addresses or run another release",
 	agree.ReasonUpgraded:  "all nodes run this release, so its new features are on, and earlier releases are refused",
 }
@@ -200,6 +204,7 @@ func (l *leader) observe(t *term, doc agree.Document) agree.Observation {
 		t.version, t.ringSince = v, now
 	}
 	o := l.tracker.observe(now, l.detector.crashes.proven)
+	o.Now, o.Fits = now, func(next agree.Document) bool { return l.space.fits(doc, next) }
 	o.Led = now.Sub(t.since)
 	o.RingAge = now.Sub(t.ringSince)
 	return o

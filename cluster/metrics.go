@@ -45,5 +45,11 @@ func newMetrics(c *Cluster) *metrics {
 	ofView("ring_version", "Version of the current ring.", func(v *View) int { return int(v.Ring().Version()) })
 	ofView("rings_unretired", "Rings that are in use, including older ones whose rooms have not moved yet.", func(v *View) int { return len(v.Rings) })
 	ofView("handover_pending", "Members of the current ring that still have rooms to hand over.", (*View).pending)
+	ofView("seats_vacant", "Nodes whose rooms have one replica less, because no other node has copied them.", func(v *View) int { return len(v.Ring().vacant) })
+	set.Gauge("rooms_waiting", "Rooms of the whole cluster that wait for absent nodes. Those without any replica here are estimated.", func() float64 {
+		counted, unseen := c.WaitingRooms()
+		return float64(counted + unseen)
+	})
+	set.Add(absentCollector{c})
 	return m
 }

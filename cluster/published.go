@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +29,8 @@ type publication struct {
 	leader  string
 	view    *View         // nil if doc is not formed
 	changed chan struct{} // closed when there is a newer one
+
+	unseen func() float64 // the share of all rooms that wait and have no replica here; nil without a view
 }
 
 func openPublished(path string) (*published, error) {
@@ -109,16 +113,16 @@ func publicationOf(doc agree.Document, leader string, before *publication) (*pub
 		Cluster: doc.Cluster, Leader: leader, Replicas: doc.Replicas, History: doc.History, Format: doc.Format,
 		Handover: map[string]bool{},
 	}
-	for _, r := range doc.Rings {
-		ring := before.ring(r)
-		if ring == nil {
-			var err error
-			if ring, err = ringOf(r); err != nil {
-				return nil, err
-			}
+	var rings []*Ring
+	for _, r := range slices.Concat(doc.Waiting, doc.Rings) {
+		ring, err := ringOf(r, doc.ReplicasOf(r))
+		if err != nil {
+			return nil, err
 		}
-		v.Rings = append(v.Rings, ring)
+		rings = append(rings, before.reuse(ring))
 	}
+	v.Waiting, v.Rings = rings[:len(doc.Waiting)], rings[len(doc.Waiting):]
+	next.unseen = sync.OnceValue(func() float64 { return v.unseenShare(func([]string) bool { return true }) })
 	last := doc.Last()
 	for _, m := range last.Members {
 		v.Handover[m.Name] = doc.Done[m.Name].Version >= last.Version
@@ -127,23 +131,29 @@ func publicationOf(doc agree.Document, leader string, before *publication) (*pub
 	return next, nil
 }
 
-// ring returns the published ring with the same version and members, or nil.
-func (p *publication) ring(r agree.Ring) *Ring {
-	i := slices.IndexFunc(p.doc.Rings, func(o agree.Ring) bool {
-		return o.Version == r.Version && slices.Equal(o.Members, r.Members)
-	})
-	if i < 0 {
-		return nil
+// reuse returns the published ring that is equal to r, or r if there is none. So users of a View can
+// compare rings by their addresses.
+func (p *publication) reuse(r *Ring) *Ring {
+	if p.view == nil {
+		return r
 	}
-	return p.view.Rings[i]
+	for _, known := range slices.Concat(p.view.Waiting, p.view.Rings) {
+		if known.version == r.version && reflect.DeepEqual(known, r) {
+			return known
+		}
+	}
+	return r
 }
 
-func ringOf(r agree.Ring) (*Ring, error) {
+func ringOf(r agree.Ring, replicas int) (*Ring, error) {
 	var members []Member
 	for _, m := range r.Members {
-		members = append(members, Member{Name: m.Name, Address: m.Actors, Roles: rolesOf(m), Life: m.Life, State: State(m.State), Lost: m.Lost})
+		members = append(members, Member{
+			Name: m.Name, Address: m.Actors, Roles: rolesOf(m), Life: m.Life, State: State(m.State), Lost: m.Lost,
+			Zone: m.Zone, standing: m.Standing,
+		})
 	}
-	return NewRing(r.Version, members)
+	return Ring{version: r.Version, replicas: replicas, vacant: r.Vacant, settled: r.Settled}.with(members)
 }
 
 // View returns the current view of this node, or nil before the first ring is known. It never
@@ -206,7 +216,7 @@ func (c *Cluster) publishOne(doc agree.Document) bool {
 	if now.doc.Formed() && (!before.doc.Formed() || now.doc.Last().Version != before.doc.Last().Version) {
 		c.log.Info("the members of the cluster changed", "ring", now.doc.Last().Version, "members", names(now.doc.Last()))
 	}
-	if len(now.doc.Rings) == 1 && len(before.doc.Rings) > 1 {
+	if len(now.doc.Rings) == 1 && len(now.doc.Waiting) == 0 && len(before.doc.Rings)+len(before.doc.Waiting) > 1 {
 		c.log.Info("all rooms are handed over", "ring", now.doc.Last().Version)
 	}
 	c.updateDirectory()
@@ -242,17 +252,19 @@ func names(r agree.Ring) []string {
 	return all
 }
 
-// checkSettings returns an error if the node has other settings than its cluster.
+const sameUntilUpgraded = "all nodes need the same until all of them have run this release together"
+
+// checkSettings returns an error if the node's settings or its release don't fit its cluster.
 func (c *Cluster) checkSettings(doc agree.Document) error {
 	switch {
 	case !doc.Formed():
 		return nil
 	case doc.Format > agree.Format:
 		return errors.New("the cluster runs a later release of Parlor: start this node with that release")
-	case doc.Replicas != c.cfg.Replicas:
-		return fmt.Errorf("this node is set to %d replicas, and its cluster to %d: all nodes need the same", c.cfg.Replicas, doc.Replicas)
-	case doc.History != c.cfg.History:
-		return fmt.Errorf("this node is set to a history of %d, and its cluster to %d: all nodes need the same", c.cfg.History, doc.History)
+	case doc.Format == 0 && doc.Replicas != c.cfg.Replicas:
+		return fmt.Errorf("this node is set to %d replicas, and its cluster to %d: %s", c.cfg.Replicas, doc.Replicas, sameUntilUpgraded)
+	case doc.Format == 0 && doc.History != c.cfg.History:
+		return fmt.Errorf("this node is set to a history of %d, and its cluster to %d: %s", c.cfg.History, doc.History, sameUntilUpgraded)
 	case c.record.Cluster() != "" && c.record.Cluster() != doc.Cluster:
 		return fmt.Errorf("this node belongs to cluster %s, but its ring to cluster %s", c.record.Cluster(), doc.Cluster)
 	}

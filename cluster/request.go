@@ -20,6 +20,9 @@ const (
 	askStatus   = "status"   // nothing: status
 	askNews     = "news"     // the number of a document: news
 	askPassOn   = "pass on"  // report: nothing
+	askSpace    = "space"    // nothing: Space
+	askTally    = "tally"    // nothing: Tally
+	askGiveUp   = "give up"  // the names of nodes: nothing
 )
 
 // handlers returns the handlers of all requests. They wait until the node is open.
@@ -32,6 +35,9 @@ func (c *Cluster) handlers() map[string]control.Handler {
 		askStatus:   handler(c.opened, c.answerStatus),
 		askNews:     handler(c.opened, c.contact.answerNews),
 		askPassOn:   handler(c.opened, c.reporter.answerPassOn),
+		askSpace:    handler(c.opened, c.answerSpace),
+		askTally:    handler(c.opened, c.answerTally),
+		askGiveUp:   handler(c.opened, c.leader.answerGiveUp),
 	}
 }
 

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/parlor-sse/parlor/cluster/agree"
 )
 
@@ -48,7 +46,10 @@ type Member struct {
 	Roles   []Role
 	Life    uint64 // of its store; after a new one, data may be missing
 	State   State
-	Lost    bool // it has been away for so long that its disk counts as lost
+	Lost    bool   // an operator has given it up, so its disk counts as lost
+	Zone    string // may be empty
+
+	standing agree.Standing // in View.Waiting
 }
 
 // Has reports whether the member has the role.
@@ -65,23 +66,52 @@ var ErrDuplicateName = errors.New("two members have the same name")
 type Ring struct {
 	version uint64
 	members []Member // by name
-	holders []holder // members with replicas, by name
+	seats   []seat   // those of the holders, and then the vacant ones
+	holders int      // members with replicas
+
+	replicas int
+	vacant   []agree.Seat
+	settled  uint64 // see agree.Ring
 }
 
 // NewRing returns a ring with this version and these members.
 func NewRing(version uint64, members []Member) (*Ring, error) {
-	r := &Ring{version: version, members: slices.Clone(members)}
+	return Ring{version: version}.with(members)
+}
+
+// with returns a ring like r with other members. A holder takes its vacant seat.
+func (r Ring) with(members []Member) (*Ring, error) {
+	r.members, r.seats = slices.Clone(members), nil
 	slices.SortFunc(r.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	for i := range r.members {
 		m := &r.members[i]
 		if i > 0 && r.members[i-1].Name == m.Name {
-			return nil, fmt.Errorf("ring %d: member %q: %w", version, m.Name, ErrDuplicateName)
+			return nil, fmt.Errorf("ring %d: member %q: %w", r.version, m.Name, ErrDuplicateName)
 		}
 		if m.Holds() {
-			r.holders = append(r.holders, holder{member: m, hash: hashName(m.Name)})
+			r.seats = append(r.seats, seatOf(m, m.Name, m.Zone))
 		}
 	}
-	return r, nil
+	r.holders = len(r.seats)
+	for _, s := range r.vacant {
+		if m := r.Member(s.Name); m == nil || !m.Holds() {
+			r.seats = append(r.seats, seatOf(nil, s.Name, s.Zone))
+		}
+	}
+	return &r, nil
+}
+
+// Promoted returns the ring that follows when all learners of this one become full members.
+func (r *Ring) Promoted() *Ring {
+	members := slices.Clone(r.members)
+	for i := range members {
+		if members[i].State == StateLearner {
+			members[i].State = StateFull
+		}
+	}
+	next, _ := r.with(members) // the names are still unique
+	next.version++
+	return next
 }
 
 // Alone returns the ring of a single node, with version 1 and both roles.
@@ -90,6 +120,7 @@ func Alone(name string) *Ring {
 	if err != nil {
 		panic(err) // the name of one member is always unique
 	}
+	r.replicas = 1
 	return r
 }
 
@@ -109,87 +140,10 @@ func (r *Ring) Member(name string) *Member {
 }
 
 // Holders returns the number of members with replicas of rooms.
-func (r *Ring) Holders() int { return len(r.holders) }
+func (r *Ring) Holders() int { return r.holders }
 
-// holder is a member with replicas of rooms.
-type holder struct {
-	member *Member
-	hash   uint64
-}
-
-func hashName(s string) uint64 { return mix(xxhash.Sum64String(s)) }
-
-// mix makes every bit of the result depend on every bit of x (the finalizer of SplitMix64). Without
-// it, names that differ in one digit would have similar scores.
-func mix(x uint64) uint64 {
-	x ^= x >> 30
-	x *= 0xbf58476d1ce4e5b9
-	x ^= x >> 27
-	x *= 0x94d049bb133111eb
-	x ^= x >> 31
-	return x
-}
-
-// score returns the score of a holder for a room. The holder with the highest score owns the room.
-func score(room, holder uint64) uint64 { return mix(room ^ holder) }
-
-// Owner returns the member that owns the room, or nil if no member has replicas. It is the first
-// one in the room's replica set. It does not allocate.
-func (r *Ring) Owner(kind, name string) *Member {
-	room := hashRoom(kind, name)
-	var best *Member
-	var top uint64
-	for i := range r.holders {
-		h := &r.holders[i]
-		if s := score(room, h.hash); best == nil || s > top {
-			best, top = h.member, s
-		}
-	}
-	return best
-}
-
-// ReplicaSet appends the room's replica set to dst: the n members with the highest scores, the owner
-// first, or all holders if there are fewer than n. It allocates only if dst is too small.
-func (r *Ring) ReplicaSet(dst []*Member, kind, name string, n int) []*Member {
-	room := hashRoom(kind, name)
-	base := len(dst)
-	var scores [maxReplicas]uint64
-	n = min(n, maxReplicas)
-	for i := range r.holders {
-		h := &r.holders[i]
-		s := score(room, h.hash)
-		at := len(dst) - base
-		for at > 0 && s > scores[at-1] {
-			at--
-		}
-		if at == n {
-			continue
-		}
-		if len(dst)-base < n {
-			dst = append(dst, nil)
-		}
-		last := len(dst) - base - 1
-		copy(dst[base+at+1:], dst[base+at:base+last])
-		copy(scores[at+1:last+1], scores[at:last])
-		dst[base+at], scores[at] = h.member, s
-	}
-	return dst
-}
-
-// HomeSet is an earlier name of ReplicaSet.
-//
-// Deprecated: use [Ring.ReplicaSet].
-func (r *Ring) HomeSet(dst []*Member, kind, name string, n int) []*Member {
-	return r.ReplicaSet(dst, kind, name, n)
-}
-
-// maxReplicas is the maximum size of a replica set.
-const maxReplicas = 16
-
-// hashRoom hashes kind and name separately, so that different pairs never have the same text.
-func hashRoom(kind, name string) uint64 {
-	return mix(hashName(kind) + xxhash.Sum64String(name))
-}
+// Replicas returns how many replicas a room should have in this ring. It is 0 for a ring of NewRing.
+func (r *Ring) Replicas() int { return r.replicas }
 
 // View is what a node knows about the cluster: the rings in use, and the settings that all members
 // share. It is immutable and may be used from any goroutine.
@@ -197,10 +151,12 @@ type View struct {
 	// Rings are the rings in use, the oldest first. The last one is the current ring. Older ones
 	// stay until their members have handed over all rooms. There is always at least one.
 	Rings []*Ring
+	// Waiting are older rings that count only for the rooms that wait for absent nodes. See RingsOf.
+	Waiting []*Ring
 
 	Cluster  string // id of the cluster
 	Leader   string // name of the leader; may be empty
-	Replicas int    // replicas of a room
+	Replicas int    // replicas of a room in the current ring
 	History  int    // messages that a room keeps
 
 	// Format is the newest format of data and messages that all nodes understand. See Upgraded.
@@ -212,6 +168,9 @@ type View struct {
 
 // Ring returns the current ring.
 func (v *View) Ring() *Ring { return v.Rings[len(v.Rings)-1] }
+
+// ReplicasOf returns how many replicas a room should have in one of the view's rings.
+func (v *View) ReplicasOf(r *Ring) int { return cmp.Or(r.replicas, v.Replicas) }
 
 // Format is the newest format of data and messages that this release understands.
 const Format = agree.Format

@@ -70,6 +70,7 @@ func (c *Cluster) Actors() (listen, advertised string) {
 
 // meta returns this node's metadata for gossip.
 func (c *Cluster) meta() gossip.Meta {
+	tally := c.tally()
 	m := gossip.Meta{
 		Cluster:  c.record.Cluster(),
 		Life:     c.cfg.Life,
@@ -85,6 +86,10 @@ func (c *Cluster) meta() gossip.Meta {
 		Trouble:  c.Trouble(),
 		Stored:   c.cfg.Stored,
 		Format:   agree.Format,
+		Zone:     c.cfg.Zone,
+		Slow:     c.slow.Load(),
+		Waiting:  uint64(tally.waiting()),
+		Owned:    uint64(tally.Owned),
 	}
 	for _, r := range c.cfg.Roles {
 		switch r {
@@ -117,14 +122,17 @@ func at(p gossip.Peer, port uint16) string { return join(p.Host, int(port)) }
 // nodeInfo returns a peer in the form of package agree.
 func nodeInfo(p gossip.Peer) agree.NodeInfo {
 	return agree.NodeInfo{
-		Life:    p.Meta.Life,
-		Raft:    p.Meta.Raft,
-		Control: controlAt(p),
-		Actors:  actorsAt(p),
-		Front:   p.Meta.Roles.Has(gossip.RoleFront),
-		Room:    p.Meta.Roles.Has(gossip.RoleRoom),
-		Leaving: p.Meta.Leaving,
-		Format:  int(p.Meta.Format),
+		Life:     p.Meta.Life,
+		Raft:     p.Meta.Raft,
+		Control:  controlAt(p),
+		Actors:   actorsAt(p),
+		Front:    p.Meta.Roles.Has(gossip.RoleFront),
+		Room:     p.Meta.Roles.Has(gossip.RoleRoom),
+		Leaving:  p.Meta.Leaving,
+		Format:   int(p.Meta.Format),
+		Zone:     p.Meta.Zone,
+		Replicas: int(p.Meta.Replicas),
+		History:  int(p.Meta.History),
 	}
 }
 

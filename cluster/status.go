@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
+	"github.com/parlor-sse/parlor/cluster/gossip"
 )
 
 // MemberStatus describes a node for operators.
@@ -20,13 +22,15 @@ type MemberStatus struct {
 	State    string // full, learner or leaving; dead (in the ring, but not alive); joining (alive, but not in the ring)
 	Self     bool
 	Leader   bool
-	Voter    bool // has a vote in Raft
+	Voter    bool   // has a vote in Raft
+	Zone     string // may be empty
 	Life     uint64
 	Handover bool // has handed over all rooms for the current ring
 
 	Here    bool   // gossip reports it as alive
 	Unheard bool   // it is the leader, but this node has no connection to it
 	Trouble string // why it can't own rooms at the moment; may be empty
+	Pending string // which of its settings are not in effect yet, and why; may be empty
 }
 
 // Members returns all members of the ring, and other nodes that are alive, sorted by name. It never
@@ -36,7 +40,7 @@ func (c *Cluster) Members() []MemberStatus {
 	v := c.View()
 	if v != nil {
 		for _, m := range v.Ring().Members() {
-			all[m.Name] = MemberStatus{Address: m.Address, Roles: m.Roles, State: m.State.String(), Life: m.Life, Handover: v.Handover[m.Name]}
+			all[m.Name] = MemberStatus{Address: m.Address, Roles: m.Roles, State: m.State.String(), Zone: m.Zone, Life: m.Life, Handover: v.Handover[m.Name]}
 		}
 	}
 	stores := map[string]string{}
@@ -46,6 +50,10 @@ func (c *Cluster) Members() []MemberStatus {
 			s = MemberStatus{Roles: rolesOf(nodeInfo(p).Member(p.Name, agree.Full)), State: "joining", Life: p.Meta.Life}
 		}
 		s.Address, s.HTTP, s.Here, s.Trouble = actorsAt(p), p.Meta.HTTP, true, p.Meta.Trouble
+		s.Zone, s.Pending = p.Meta.Zone, pendingSettings(v, p.Meta)
+		if p.Meta.Slow {
+			s.Trouble = cmp.Or(s.Trouble, slowSentence)
+		}
 		all[p.Name], stores[p.Name] = s, p.Meta.Raft
 	}
 	var list []MemberStatus
@@ -64,6 +72,20 @@ func (c *Cluster) Members() []MemberStatus {
 		list = append(list, s)
 	}
 	return list
+}
+
+// pendingSettings says which settings of a node with rooms the cluster has not adopted, or returns "".
+func pendingSettings(v *View, m gossip.Meta) string {
+	switch {
+	case v == nil || !m.Roles.Has(gossip.RoleRoom):
+	case m.Zone != "" && !v.Upgraded():
+		return "its zone has no effect until all nodes run this release"
+	case int(m.Replicas) != v.Replicas:
+		return fmt.Sprintf("it is set to %d replicas; rooms keep %d until all nodes are here, are set to the same, and have the space", m.Replicas, v.Replicas)
+	case int(m.History) != v.History:
+		return fmt.Sprintf("it is set to a history of %d, and other nodes to %d", m.History, v.History)
+	}
+	return ""
 }
 
 // Waiting returns a sentence that says why the cluster can't work at the moment and what to do, or
@@ -171,12 +193,19 @@ func (c *Cluster) whyNotReady(v *View) string {
 	return ""
 }
 
-// votes reports whether this node has a vote, or the cluster has the maximum number of voters
-// without it.
+// votes reports whether this node has a vote, or the cluster has enough voters without it.
 func (c *Cluster) votes() bool {
 	voters := c.node.Voters()
-	self := func(s agree.Server) bool { return s.Node == c.cfg.Node && s.Store == c.node.Store() }
-	return len(voters) >= agree.MaxVoters || slices.ContainsFunc(voters, self)
+	hasVote := func(node, store string) bool {
+		return slices.ContainsFunc(voters, func(s agree.Server) bool { return s.Node == node && s.Store == store })
+	}
+	var votes agree.Votes
+	for _, p := range c.tracker.peers() {
+		if !p.Meta.Leaving && p.Meta.Trouble == "" {
+			votes.Add(p.Name, p.Meta.Zone, hasVote(p.Name, p.Meta.Raft))
+		}
+	}
+	return hasVote(c.cfg.Node, c.node.Store()) || !votes.Lacks(c.cfg.Node, c.cfg.Zone)
 }
 
 const (

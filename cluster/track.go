@@ -22,6 +22,7 @@ type tracker struct {
 	alive      map[string]gossip.Peer // guarded by mu; nodes of this cluster
 	troubled   map[string]time.Time   // guarded by mu; since when nodes in alive have reported a problem
 	away       map[string]absence     // guarded by mu; listed nodes that are not alive
+	steady     map[string]steadiness  // guarded by mu; of the nodes in alive and away
 	noMajority time.Time              // guarded by mu; when most voters were last out of contact
 }
 
@@ -62,11 +63,40 @@ func (t *tracker) update(now time.Time, cluster string, peers []gossip.Peer, gon
 	}
 	troubled := map[string]time.Time{}
 	for name, p := range alive {
-		if p.Meta.Trouble != "" {
+		if p.Meta.Trouble != "" || p.Meta.Slow && fewSlow(alive) {
 			troubled[name] = cmp.Or(t.troubled[name], now)
 		}
 	}
-	t.alive, t.away, t.troubled = alive, away, troubled
+	steady := map[string]steadiness{}
+	for name := range away {
+		steady[name] = t.steady[name].update(now, 0, false)
+	}
+	for name, p := range alive {
+		steady[name] = t.steady[name].update(now, p.Meta.Started, troubled[name].IsZero())
+	}
+	t.alive, t.away, t.troubled, t.steady = alive, away, troubled, steady
+}
+
+// fewSlow reports whether less than half of the nodes with rooms are slow. Otherwise the others could
+// not do their work either.
+func fewSlow(alive map[string]gossip.Peer) bool {
+	nodes, slow := 0, 0
+	for _, p := range alive {
+		if p.Meta.Roles.Has(gossip.RoleRoom) {
+			nodes++
+			if p.Meta.Slow {
+				slow++
+			}
+		}
+	}
+	return 2*slow < nodes
+}
+
+// slowerThanMost reports whether the node is slow, and most others are not.
+func (t *tracker) slowerThanMost(name string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.alive[name].Meta.Slow && fewSlow(t.alive)
 }
 
 // lostContact records that most voters are out of contact now. When they are back, the time that the
@@ -75,6 +105,7 @@ func (t *tracker) lostContact(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.noMajority = now
+	clear(t.steady) // the fault may be this node's own
 }
 
 // departed adds what gossip knows about the end of the node.
@@ -134,7 +165,9 @@ func (t *tracker) observe(now time.Time, crashed func(node string, incarnation u
 			o.Absent[name] = agree.Absence{For: now.Sub(since), Seen: true, Troubled: true}
 			continue
 		}
-		o.Alive[name] = nodeInfo(p)
+		n := nodeInfo(p)
+		n.Restless = t.steady[name].restless(now)
+		o.Alive[name] = n
 	}
 	for name, a := range t.away {
 		since := a.since
@@ -223,10 +256,14 @@ func (c *Cluster) NodeAt(address string) (node string, ok bool) {
 	return node, ok
 }
 
-// listed returns the names of all nodes in the rings and in the Raft group.
+// listed returns the names of the absent nodes, and of those in the rings and in the Raft group.
 func (c *Cluster) listed() []string {
 	var all []string
-	for _, r := range c.published.document().Rings {
+	doc := c.published.document()
+	for _, a := range doc.Absent {
+		all = append(all, a.Name)
+	}
+	for _, r := range slices.Concat(doc.Waiting, doc.Rings) {
 		for _, m := range r.Members {
 			all = append(all, m.Name)
 		}

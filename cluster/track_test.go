@@ -99,7 +99,11 @@ func TestProvenCrashIsOfOneProcess(t *testing.T) {
 
 func TestFindConflict(t *testing.T) {
 	id := func(node string, incarnation uint64, cluster string, replicas, history int) identity {
-		return identity{node, incarnation, cluster, replicas, history}
+		return identity{Node: node, Incarnation: incarnation, Cluster: cluster, Replicas: replicas, History: history}
+	}
+	current := func(i identity, needs int) identity {
+		i.Format, i.Needs = Format, needs
+		return i
 	}
 	for _, c := range []struct {
 		name           string
@@ -115,6 +119,11 @@ func TestFindConflict(t *testing.T) {
 		{"replicas, asked by a member", id("b", 2, "x", 5, 10), id("a", 3, "", 3, 10), "replicas", "a"},
 		{"history, both new", id("b", 2, "", 3, 11), id("a", 1, "", 3, 10), "history", "b"},
 		{"history, both new, asked by the first", id("b", 1, "", 3, 11), id("a", 2, "", 3, 10), "history", "a"},
+		{"other settings, this release", current(id("b", 2, "", 5, 11), 0), current(id("a", 1, "x", 3, 10), Format), "", ""},
+		{"other settings, both new", current(id("b", 2, "", 5, 10), 0), current(id("a", 1, "", 3, 10), 0), "replicas", "b"},
+		{"earlier release, during an update", id("b", 2, "x", 3, 10), current(id("a", 1, "x", 3, 10), 0), "", ""},
+		{"earlier release", id("b", 2, "x", 3, 10), current(id("a", 1, "x", 3, 10), Format), "release", "b"},
+		{"earlier release is asked", current(id("a", 1, "x", 3, 10), Format), id("b", 2, "", 3, 10), "release", "b"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			q := findConflict(c.asks, c.other)

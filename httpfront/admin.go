@@ -19,7 +19,7 @@ import (
 
 // Admin answers operators: health, readiness, metrics, profiles, and the state of any room,
 // whatever its kind. Its address must be reachable for operators only, because it asks nobody for a
-// token, except for a backup, the sizes of all rooms, and a purge.
+// token, except for a backup, the sizes of all rooms, a purge, and giving nodes up.
 type Admin struct {
 	server *Server
 	mux    *http.ServeMux
@@ -45,6 +45,8 @@ func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 	mux.HandleFunc("GET /backup", checkQuery("", a.backup(stopping)))
 	mux.HandleFunc("GET /usage", checkQuery("kind prefix", a.withStorage(stopping, a.usage)))
 	mux.HandleFunc("POST /purge", checkQuery("", a.withStorage(stopping, a.purge)))
+	mux.HandleFunc("GET /members/give-up", checkQuery("node", adminJSON(a.giveUp)))
+	mux.HandleFunc("POST /members/give-up", checkQuery("node", adminJSON(a.giveUp)))
 	mux.HandleFunc("GET /debug/pprof/", checkQuery(profileParams, pprof.Index))
 	mux.Handle("GET /debug/pprof", http.RedirectHandler("/debug/pprof/", http.StatusPermanentRedirect))
 	mux.HandleFunc("GET /debug/pprof/cmdline", pprof.Cmdline)
@@ -95,7 +97,7 @@ func (a *Admin) serve(w http.ResponseWriter, r *http.Request) {
 		refuseAdmin(w, errNotFound)
 	case pattern == "" && path != "/purge":
 		// People easily mistake this address for the public one.
-		refuseAdmin(w, errNotFound.withMessage("This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup, /usage, /purge and /debug/pprof/. "+
+		refuseAdmin(w, errNotFound.withMessage("This is the admin address, which has /health, /ready, /metrics, /rooms/NAME, /backup, /usage, /purge, /members/give-up and /debug/pprof/. "+
 			"Everything else is at "+a.server.address()+"."))
 	default:
 		a.mux.ServeHTTP(w, r)

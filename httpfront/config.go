@@ -125,6 +125,9 @@ type Config struct {
 	// Storage answers GET /usage and POST /purge of the admin address; nil leaves them out.
 	Storage Storage
 
+	// Absent answers /members/give-up of the admin address; nil for a node without a cluster.
+	Absent AbsentNodes
+
 	// Logger gets messages for operators; nil discards them. Queries and bodies are never
 	// logged.
 	Logger *slog.Logger

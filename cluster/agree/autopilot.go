@@ -139,31 +139,41 @@ func (g group) demoteDead() Step {
 	return Step{}
 }
 
-// vote gives a vote to another server, up to MaxVoters.
+// vote gives votes to other servers and takes them away, until they are spread over the zones as
+// Votes wants it. To move a vote between living servers, it first adds one.
 func (g group) vote(ready map[string]bool) Step {
-	voters, live, running := 0, 0, 0
+	var votes Votes
+	var voters, others []Server
 	for _, s := range g.servers {
-		if s.Voter {
-			voters++
+		if !g.running(s) || g.leaving(s) {
+			continue
 		}
-		if g.running(s) && !g.leaving(s) {
-			running++
-			if s.Voter {
-				live++
-			}
+		if votes.Add(s.Node, g.seen.Alive[s.Node].Zone, s.Voter); s.Voter {
+			voters = append(voters, s)
+		} else {
+			others = append(others, s)
 		}
 	}
-	if live >= min(MaxVoters, running) {
-		return Step{}
+	all, _ := g.voters()
+	for _, s := range others {
+		if !ready[s.Node] || !votes.Lacks(s.Node, g.seen.Alive[s.Node].Zone) {
+			continue
+		}
+		if all >= MaxVoters && all > len(voters) {
+			return g.demoteDead()
+		}
+		return Step{AddVoter, s}
 	}
-	next := slices.IndexFunc(g.servers, func(s Server) bool { return !s.Voter && g.running(s) && !g.leaving(s) && ready[s.Node] })
-	if next < 0 {
-		return Step{}
+	for _, s := range voters {
+		if !votes.spares(s.Node, g.seen.Alive[s.Node].Zone) {
+			continue
+		}
+		if all > len(voters) {
+			return g.demoteDead()
+		}
+		return Step{DemoteServer, s}
 	}
-	if voters < MaxVoters {
-		return Step{AddVoter, g.servers[next]}
-	}
-	return g.demoteDead()
+	return Step{}
 }
 
 // majorityWithout reports whether the voters that are alive remain a majority after a dead one has

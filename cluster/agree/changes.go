@@ -6,16 +6,18 @@ import (
 )
 
 // join adds nodes that are alive to the ring. Nodes with the role room begin as learners, and only
-// if no hand-over is in progress. A member that was leaving and is back also begins again.
-func join(d Document, o Observation, _ Rules) (Document, Change) {
+// if no hand-over is in progress. A member that was leaving and is back also begins again. A
+// restless node stays out, unless rooms may need it.
+func join(d Document, o Observation, r Rules) (Document, Change) {
 	last := d.Last()
 	members := slices.Clone(last.Members)
 	first := len(last.Holders()) == 0 // there is no room to copy
+	needed := len(d.Waiting) > 0 || len(last.Holders()) <= d.Replicas/2
 	var joined, returned []string
 	for _, name := range slices.Sorted(maps.Keys(o.Alive)) {
 		n := o.Alive[name]
 		m, ok := last.Member(name)
-		busy := n.Room && len(d.Rings) > 1
+		busy := n.Room && r.busy(d, o) || n.Restless && !needed
 		if n.Leaving || busy || ok && m.State != Leaving || !ok && len(members) >= MaxMembers {
 			continue
 		}
@@ -33,16 +35,16 @@ func join(d Document, o Observation, _ Rules) (Document, Change) {
 	}
 	switch {
 	case len(joined) > 0:
-		return change(d, members, ReasonJoin, append(joined, returned...))
+		return change(d, o, members, ReasonJoin, append(joined, returned...))
 	case len(returned) > 0:
-		return change(d, members, ReasonReturn, returned)
+		return change(d, o, members, ReasonReturn, returned)
 	}
 	return d, Change{}
 }
 
 // promote makes full members of learners that have caught up, if no hand-over is in progress.
-func promote(d Document, o Observation, _ Rules) (Document, Change) {
-	if len(d.Rings) > 1 {
+func promote(d Document, o Observation, r Rules) (Document, Change) {
+	if r.busy(d, o) {
 		return d, Change{}
 	}
 	last := d.Last()
@@ -60,7 +62,7 @@ func promote(d Document, o Observation, _ Rules) (Document, Change) {
 	if len(ready) == 0 {
 		return d, Change{}
 	}
-	return change(d, members, ReasonPromote, ready)
+	return change(d, o, members, ReasonPromote, ready)
 }
 
 // caughtUp reports whether the learner has copied all its rooms from the ring's holders. A report
@@ -118,7 +120,7 @@ func removeDead(d Document, o Observation, r Rules) (Document, Change) {
 	if len(gone) == 0 || len(stay) == 0 {
 		return d, Change{}
 	}
-	return change(d, stay, ReasonDead, gone)
+	return change(d, o, stay, ReasonDead, gone)
 }
 
 // removeTroubled removes members that can't store rooms, as long as more than half of the holders
@@ -145,7 +147,7 @@ func removeTroubled(d Document, o Observation, r Rules) (Document, Change) {
 	if len(gone) == 0 {
 		return d, Change{}
 	}
-	return change(d, members, ReasonTrouble, gone)
+	return change(d, o, members, ReasonTrouble, gone)
 }
 
 // startLeaving marks members that are about to stop as leaving, as long as another holder is alive.
@@ -175,7 +177,7 @@ func startLeaving(d Document, o Observation, _ Rules) (Document, Change) {
 	if len(leave) == 0 {
 		return d, Change{}
 	}
-	return change(d, members, ReasonLeave, leave)
+	return change(d, o, members, ReasonLeave, leave)
 }
 
 // acceptRestarted updates members whose stores have a new incarnation. A restarted holder may have
@@ -211,7 +213,7 @@ func acceptRestarted(d Document, o Observation, r Rules) (Document, Change) {
 	if len(names) == 0 {
 		return d, Change{}
 	}
-	return change(d, members, ReasonRestarted, names)
+	return change(d, o, members, ReasonRestarted, names)
 }
 
 // missing reports whether a holder is not alive.

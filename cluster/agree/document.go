@@ -26,6 +26,11 @@ type Document struct {
 
 	// Rings are the rings in use, the oldest first. The last one is the current ring.
 	Rings []Ring `json:"rings"`
+	// Waiting are older rings that count only for the rooms that wait for absent nodes, the oldest
+	// first. No time ends them: the nodes return, or an operator gives them up.
+	Waiting []Ring `json:"waiting,omitempty"`
+	// Absent are the nodes that have dropped out of the ring and may return.
+	Absent []Absentee `json:"absent,omitempty"`
 
 	// Done has the newest ring for which each node has handed over all rooms.
 	Done map[string]Report `json:"done,omitempty"`
@@ -38,7 +43,16 @@ type Ring struct {
 	Version uint64   `json:"version"`
 	Placed  uint64   `json:"placed"`  // the first version with the same holders
 	Members []Member `json:"members"` // by name
+
+	// Vacant are the seats that are kept for former holders, so that no rooms are copied while
+	// these are away for a short time.
+	Vacant   []Seat `json:"vacant,omitempty"`
+	Replicas int    `json:"replicas,omitempty"` // zero: those of the document
+	Settled  uint64 `json:"settled,omitempty"`  // in Document.Waiting: the current version when it got there
 }
+
+// ReplicasOf returns how many replicas a room has in one of d's rings.
+func (d Document) ReplicasOf(r Ring) int { return cmp.Or(r.Replicas, d.Replicas) }
 
 // State says whether a member has replicas of rooms.
 type State string
@@ -60,8 +74,12 @@ type Member struct {
 	Front   bool   `json:"front,omitempty"`
 	Room    bool   `json:"room,omitempty"`
 	State   State  `json:"state,omitempty"`
-	Lost    bool   `json:"lost,omitempty"`   // its disk counts as lost; only in older rings
+	Lost    bool   `json:"lost,omitempty"`   // an operator has given it up; only in older rings
 	Format  int    `json:"format,omitempty"` // the newest one that its program understands
+	Zone    string `json:"zone,omitempty"`
+
+	// Standing is what it had handed over when its ring moved to Document.Waiting.
+	Standing Standing `json:"standing,omitempty"`
 }
 
 // Holds reports whether the member has replicas of rooms.
@@ -95,8 +113,8 @@ func (r Ring) Holders() []Member {
 
 // sameHolders reports whether every room has the same replica set in both rings.
 func sameHolders(a, b Ring) bool {
-	return slices.EqualFunc(a.Holders(), b.Holders(), func(x, y Member) bool {
-		return x.Name == y.Name && x.Life == y.Life
+	return a.Replicas == b.Replicas && slices.Equal(a.Vacant, b.Vacant) && slices.EqualFunc(a.Holders(), b.Holders(), func(x, y Member) bool {
+		return x.Name == y.Name && x.Life == y.Life && x.Zone == y.Zone
 	})
 }
 
@@ -115,7 +133,16 @@ func First(cluster string, replicas, history int, members []Member) (Document, e
 	for _, m := range members {
 		d.Format = min(d.Format, m.Format)
 	}
+	d.dropZones(members)
 	return d, d.Validate()
+}
+
+// dropZones removes the zones of members while some nodes would ignore them and place rooms
+// differently.
+func (d Document) dropZones(members []Member) {
+	for i := 0; d.Format == 0 && i < len(members); i++ {
+		members[i].Zone = ""
+	}
 }
 
 func sortMembers(m []Member) {
@@ -133,11 +160,11 @@ func (d Document) Validate() error {
 	if d.Cluster == "" || d.Replicas < 1 || d.History < 0 {
 		return fmt.Errorf("cluster %q, %d replicas, history %d: %w", d.Cluster, d.Replicas, d.History, ErrInvalid)
 	}
-	if n := len(d.Rings); n < 1 || n > MaxRings {
-		return fmt.Errorf("%d rings: %w", n, ErrInvalid)
+	if n := len(d.Rings); n < 1 || n > MaxRings || len(d.Waiting) > MaxRings {
+		return fmt.Errorf("%d rings, and %d that wait: %w", n, len(d.Waiting), ErrInvalid)
 	}
 	var before uint64
-	for _, r := range d.Rings {
+	for _, r := range slices.Concat(d.Waiting, d.Rings) {
 		if r.Version <= before || r.Placed > r.Version || r.Placed == 0 {
 			return fmt.Errorf("ring %d after %d, placed %d: %w", r.Version, before, r.Placed, ErrInvalid)
 		}
@@ -152,6 +179,9 @@ func (d Document) Validate() error {
 func (r Ring) validate() error {
 	if n := len(r.Members); n < 1 || n > MaxMembers {
 		return fmt.Errorf("ring %d: %d members: %w", r.Version, n, ErrInvalid)
+	}
+	if r.Replicas < 0 || len(r.Vacant) > MaxMembers {
+		return fmt.Errorf("ring %d: %d replicas, %d vacant seats: %w", r.Version, r.Replicas, len(r.Vacant), ErrInvalid)
 	}
 	for i, m := range r.Members {
 		if m.Name == "" || i > 0 && r.Members[i-1].Name >= m.Name {

@@ -5,14 +5,20 @@ package agree
 const Format = 1
 
 // raiseFormat raises the format of the cluster when all nodes understand a later one. A node that
-// is away has the format that it had when it was last seen.
-func raiseFormat(d Document, o Observation, _ Rules) (Document, Change) {
+// is away has the format that it had when it was last seen. One that was stopped long ago does not
+// count.
+func raiseFormat(d Document, o Observation, r Rules) (Document, Change) {
 	known := map[string]int{}
 	for name := range o.Absent {
 		known[name] = 0
 	}
-	for _, r := range d.Rings {
-		for _, m := range r.Members {
+	for _, a := range d.Absent {
+		if known[a.Name] = a.Format; a.Stopped && o.Absent[a.Name].For >= r.GoneAfter {
+			delete(known, a.Name)
+		}
+	}
+	for _, ring := range d.Rings {
+		for _, m := range ring.Members {
 			if known[m.Name] = m.Format; m.Lost {
 				delete(known, m.Name)
 			}

@@ -6,8 +6,8 @@ import (
 	"github.com/parlor-sse/parlor/cluster/agree"
 )
 
-// settle applies Plan until nothing changes.
-func settle(t *testing.T, d agree.Document, o agree.Observation) agree.Document {
+// settled applies Plan until nothing changes.
+func settled(t *testing.T, d agree.Document, o agree.Observation) agree.Document {
 	t.Helper()
 	for range 100 {
 		next, change := agree.Plan(d, o, agree.DefaultRules())
@@ -36,11 +36,11 @@ func upgraded(o agree.Observation, names ...string) agree.Observation {
 func TestFormatRisesWithTheLastNode(t *testing.T) {
 	d := document(t, "a1 b1 c1")
 	for _, seen := range []string{"a1 b1 c1", "a1 b1 -c:away", "a1 b1 -c:dead"} {
-		if got := settle(t, d, upgraded(observation(t, seen), "a", "b")); got.Format != 0 {
+		if got := settled(t, d, upgraded(observation(t, seen), "a", "b")); got.Format != 0 {
 			t.Errorf("%s: the format rose although c runs the previous release", seen)
 		}
 	}
-	if got := settle(t, d, upgraded(observation(t, "a1 b1 c1"), "a", "b", "c")); got.Format != agree.Format {
+	if got := settled(t, d, upgraded(observation(t, "a1 b1 c1"), "a", "b", "c")); got.Format != agree.Format {
 		t.Errorf("format %d although all nodes are new", got.Format)
 	}
 }

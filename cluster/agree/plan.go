@@ -11,7 +11,7 @@ import (
 // Reason says why a document changes.
 type Reason string
 
-// The reasons, also for metrics and logs. The first eight make a new ring.
+// The reasons, also for metrics and logs.
 const (
 	ReasonNone      Reason = ""
 	ReasonDead      Reason = "dead"      // a member is dead
@@ -20,13 +20,20 @@ const (
 	ReasonLeave     Reason = "leave"     // a member is about to stop
 	ReasonJoin      Reason = "join"      // a node becomes a member
 	ReasonPromote   Reason = "promote"   // a learner has caught up
-	ReasonReplace   Reason = "replace"   // all holders are lost, so learners replace them
 	ReasonReturn    Reason = "return"    // a member that was leaving is back
 	ReasonRetire    Reason = "retire"    // an old ring is no longer needed
-	ReasonLost      Reason = "lost"      // the disk of a removed member counts as lost
+	ReasonLost      Reason = "lost"      // an operator has given nodes up
 	ReasonFound     Reason = "found"     // a lost member is back
 	ReasonMoved     Reason = "moved"     // a member has a new address
 	ReasonUpgraded  Reason = "upgraded"  // all nodes understand a later format
+	ReasonCopy      Reason = "copy"      // other nodes copy the rooms of absent ones
+	ReasonForget    Reason = "forget"    // an absent node is no longer expected
+	ReasonZone      Reason = "zone"      // a member has another zone
+	ReasonReplicas  Reason = "replicas"  // all nodes are set to another number of replicas
+	ReasonHistory   Reason = "history"   // all nodes are set to another history
+
+	// Deprecated: no change has this reason. Learners replace lost holders in [GiveUp].
+	ReasonReplace Reason = "replace"
 )
 
 // Change describes what Plan changed.
@@ -62,8 +69,8 @@ func Plan(d Document, o Observation, r Rules) (Document, Change) {
 		return d, Change{}
 	}
 	for _, rule := range []func(Document, Observation, Rules) (Document, Change){
-		removeDead, removeTroubled, acceptRestarted, startLeaving, retire, markLost, markFound, replace, promote, join, updateAddresses,
-		raiseFormat,
+		removeDead, removeTroubled, acceptRestarted, startLeaving, retire, markFound, rezone, promote, join, updateAddresses,
+		raiseFormat, closeSeats, forgetAbsent, adoptSettings,
 	} {
 		if next, c := rule(d, o, r); c.Reason != ReasonNone {
 			return next, c
@@ -73,32 +80,43 @@ func Plan(d Document, o Observation, r Rules) (Document, Change) {
 }
 
 // change returns d with a new ring of these members.
-func change(d Document, members []Member, reason Reason, nodes []string) (Document, Change) {
-	c := Change{Reason: reason, Nodes: nodes, Ring: d.Last().Version + 1}
+func change(d Document, o Observation, members []Member, reason Reason, nodes []string) (Document, Change) {
 	if len(d.Rings) >= MaxRings {
-		c.Refused = true
-		return d, c
+		return d, Change{Reason: reason, Nodes: nodes, Ring: d.Last().Version + 1, Refused: true}
 	}
-	next := d.clone()
 	sortMembers(members)
-	ring := Ring{Version: c.Ring, Placed: c.Ring, Members: members}
-	if last := d.Last(); sameHolders(last, ring) {
+	d.dropZones(members)
+	next := d.clone()
+	next.Absent = d.absentees(members, o)
+	return next.add(Ring{Members: members, Vacant: d.vacancies(members)}, reason, nodes)
+}
+
+// add makes the ring the current one of d, which is a clone.
+func (d Document) add(ring Ring, reason Reason, nodes []string) (Document, Change) {
+	last := d.Last()
+	ring.Version, ring.Placed = last.Version+1, last.Version+1
+	if sameHolders(last, ring) {
 		ring.Placed = last.Placed
 	}
-	next.Rings = append(next.Rings, ring)
-	return next.prune(), c
+	d.Rings = append(d.Rings, ring)
+	return d.prune(), Change{Reason: reason, Nodes: nodes, Ring: ring.Version}
 }
 
 // clone returns a deep copy with the next number.
 func (d Document) clone() Document {
 	d.Number++
-	d.Rings = slices.Clone(d.Rings)
-	for i := range d.Rings {
-		d.Rings[i].Members = slices.Clone(d.Rings[i].Members)
-	}
+	d.Rings, d.Waiting, d.Absent = cloneRings(d.Rings), cloneRings(d.Waiting), slices.Clone(d.Absent)
 	d.Done = maps.Clone(d.Done)
 	d.CaughtUp = maps.Clone(d.CaughtUp)
 	return d
+}
+
+func cloneRings(rings []Ring) []Ring {
+	rings = slices.Clone(rings)
+	for i := range rings {
+		rings[i].Members = slices.Clone(rings[i].Members)
+	}
+	return rings
 }
 
 // prune removes outdated reports. It changes d's maps.
@@ -113,7 +131,7 @@ func (d Document) prune() Document {
 
 // lists reports whether the node is a member of a ring.
 func (d Document) lists(name string) bool {
-	return slices.ContainsFunc(d.Rings, func(r Ring) bool {
+	return slices.ContainsFunc(slices.Concat(d.Waiting, d.Rings), func(r Ring) bool {
 		_, ok := r.Member(name)
 		return ok
 	})
@@ -128,7 +146,14 @@ type Observation struct {
 
 	Led     time.Duration // how long this node has been the leader
 	RingAge time.Duration // how long it has known the current ring
+	Now     time.Time     // only for operators
+
+	// Fits reports whether the nodes have the space for the copies that the current ring of a
+	// planned document needs. Nil: they have.
+	Fits func(Document) bool
 }
+
+func (o Observation) fits(d Document) bool { return o.Fits == nil || o.Fits(d) }
 
 // allLeaving reports whether all nodes with the role room are leaving, because the whole cluster is
 // being stopped.
@@ -153,6 +178,12 @@ type NodeInfo struct {
 	Room    bool
 	Leaving bool // is about to stop
 	Format  int  // the newest one that its program understands
+	Zone    string
+
+	Replicas, History int // its settings
+
+	// Restless means that it has dropped out repeatedly, and has not been steady for long enough.
+	Restless bool
 }
 
 // Absence is what is known about a node that is not alive.
@@ -170,7 +201,7 @@ type Absence struct {
 func (n NodeInfo) Member(name string, s State) Member {
 	return Member{
 		Name: name, Life: n.Life, Raft: n.Raft, Control: n.Control, Actors: n.Actors,
-		Front: n.Front, Room: n.Room, State: s, Format: n.Format,
+		Front: n.Front, Room: n.Room, State: s, Format: n.Format, Zone: n.Zone,
 	}
 }
 
@@ -190,7 +221,9 @@ type Rules struct {
 	// RetireAfter is how long the previous ring stays if the new one has the same holders, so
 	// that requests of nodes that do not know the new ring yet are not refused.
 	RetireAfter time.Duration
-	// GoneAfter is how long a removed node is absent before its disk counts as lost.
+	// StuckAfter is how long a hand-over keeps nodes from joining. It may need them to end.
+	StuckAfter time.Duration
+	// GoneAfter is how long a removed node is absent before other nodes copy its rooms.
 	GoneAfter time.Duration
 }
 
@@ -202,8 +235,15 @@ func DefaultRules() Rules {
 		RestartAfter: 2 * time.Second,
 		TroubleAfter: time.Second,
 		RetireAfter:  300 * time.Millisecond,
+		StuckAfter:   30 * time.Second,
 		GoneAfter:    10 * time.Minute,
 	}
+}
+
+// busy reports whether changes that are not urgent have to wait for a hand-over. Half of the rings
+// are left to the urgent ones.
+func (r Rules) busy(d Document, o Observation) bool {
+	return len(d.Rings) > 1 && (d.Format == 0 || o.RingAge < r.StuckAfter || len(d.Rings) >= MaxRings/2)
 }
 
 // dead reports whether to remove the node.

@@ -141,7 +141,7 @@ func TestRetireLosesNothing(t *testing.T) {
 				}
 				_, change := agree.Plan(d, observation(t, "z1"), agree.DefaultRules())
 				retired := change.Reason == agree.ReasonRetire
-				if safe := accountedFor(stand, replicas, trusted, silent); retired != safe {
+				if safe := accountedFor(stand, replicas, trusted, lost, silent); retired != safe {
 					t.Fatalf("%d replicas, holders stand %v: retired %v, safe %v", replicas, stand, retired, safe)
 				}
 			}
@@ -151,12 +151,18 @@ func TestRetireLosesNothing(t *testing.T) {
 
 // accountedFor reports whether each message that W of R holders have committed is known to a holder
 // that has reported, as long as not too many disks have lost data.
-func accountedFor(stand []int, replicas, trusted, silent int) bool {
+func accountedFor(stand []int, replicas, trusted, lost, silent int) bool {
 	r := min(replicas, len(stand))
 	w := r/2 + 1
 	tolerated := 0
 	if r > 1 {
 		tolerated = max(r-w, 1)
+	}
+	count := func(kind int) int {
+		return len(slices.DeleteFunc(slices.Clone(stand), func(s int) bool { return s != kind }))
+	}
+	if count(lost) > tolerated && count(silent) > 0 && r > tolerated+1 {
+		return false // more is lost than promised, so whatever the silent one has may help
 	}
 	for set := range 1 << len(stand) { // the holders that committed
 		var count, known, mayHaveLost int

@@ -196,9 +196,7 @@ func TestPlanRetire(t *testing.T) {
 
 func TestPlanLost(t *testing.T) {
 	runCases(t, []planCase{
-		{name: "gone for long", rings: "a1 b1 c1 | a1", seen: "a1 -b:gone -c:dead", reason: "lost", want: "1: a1 b1:lost c1 | 2: a1", nodes: "b"},
-		{name: "in all rings", rings: "a1 b1 c1 d1 e1 | a1 b1 c1 d1 | a1 b1", seen: "a1 b1 -c:gone -d:gone -e:dead", reason: "lost",
-			want: "1: a1 b1 c1:lost d1:lost e1 | 2: a1 b1 c1:lost d1:lost | 3: a1 b1", nodes: "c d"},
+		{name: "no time gives a node up", rings: "a1 b1 c1 | a1", seen: "a1 -b:gone -c:gone", done: "a1"},
 		{name: "not for long enough", rings: "a1 b1 c1 | a1", seen: "a1 -b:dead -c:dead"},
 		{name: "back again", rings: "a1 b1:lost c1 | a1", seen: "a1 b1 -c:dead", reason: "found", want: "1: a1 b1 c1 | 2: a1"},
 		{name: "the last holder is not lost", rings: "a1", seen: "-a:gone"},
@@ -219,9 +217,9 @@ func TestPlanRemovesMembersInTrouble(t *testing.T) {
 	}
 }
 
-func TestPlanReplacesHoldersThatAreGoneForGood(t *testing.T) {
+func TestPlanWaitsForTheLastHolder(t *testing.T) {
 	for _, c := range []planCase{
-		{name: "the last holder", rings: "a1 b1:learner c1:learner", seen: "-a:gone b1 c1", reason: agree.ReasonReplace, want: "1: a1 b1:learner c1:learner | 2: b1 c1", nodes: "b c"},
+		{name: "the last holder", rings: "a1 b1:learner c1:learner", seen: "-a:gone b1 c1"},
 		{name: "it may come back", rings: "a1 b1:learner c1:learner", seen: "-a:dead b1 c1", reason: agree.ReasonNone},
 		{name: "one of two", rings: "a1 b1 c1:learner", seen: "-a:gone b1 c1", reason: agree.ReasonDead, want: "1: a1 b1 c1:learner | 2: b1 c1:learner"},
 		{name: "nobody is there", rings: "a1 f1:front", seen: "-a:gone f1:front", reason: agree.ReasonNone},

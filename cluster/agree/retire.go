@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// retire removes an old ring when it is no longer needed.
+// retire removes old rings when they are no longer needed.
 //
 // A message that was committed in a ring is on W of the room's R replicas. The ring can be removed
 // when each W replicas include one whose messages are certainly in the current ring: its holder has
@@ -17,7 +17,10 @@ func retire(d Document, o Observation, r Rules) (Document, Change) {
 			return dropRing(d, i)
 		}
 	}
-	if len(d.Rings) > 1 && handedOver(d, d.Rings[0], o) {
+	if d.Format > 0 {
+		return settle(d, o)
+	}
+	if old := d.Rings[0]; len(d.Rings) > 1 && d.reported(old, o) && !d.blocks(old) {
 		return dropRing(d, 0)
 	}
 	return d, Change{}
@@ -30,33 +33,99 @@ func dropRing(d Document, i int) (Document, Change) {
 	return next.prune(), Change{Reason: ReasonRetire, Ring: version}
 }
 
-// handedOver reports whether all messages that were committed in the old ring are certainly in the
-// current one.
-func handedOver(d Document, old Ring, o Observation) bool {
-	last := d.Last()
-	holders := old.Holders()
-	silent, lossy := 0, 0
-	for _, m := range holders {
-		report, ok := d.Done[m.Name]
-		done := ok && report.Version >= last.Version
-		_, alive := o.Alive[m.Name]
-		_, member := last.Member(m.Name)
-		switch {
-		case done && report.Life == m.Life:
-		case done || m.Lost:
-			lossy++
-		case alive && member:
-			return false // it is going to report
-		default:
-			silent++
+// settle ends a hand-over when all nodes that are here have reported. Their reports leave out the
+// rooms that can't be read in some old ring. Such a room needs this ring and all before it, so these
+// rings move to Document.Waiting. It can't have committed anything in a later ring, unless a node
+// that has reported knew that and has handed the room over. So the later rings end.
+func settle(d Document, o Observation) (Document, Change) {
+	old := slices.Concat(d.Waiting, d.Rings[:len(d.Rings)-1])
+	keep := 0
+	for i, ring := range old {
+		if !d.reported(ring, o) {
+			return d, Change{}
+		}
+		// Rings that began to wait together count for each other's rooms, so they end together.
+		if d.blocks(ring) || keep > 0 && ring.Settled != 0 && ring.Settled == old[keep-1].Settled {
+			keep = i + 1
 		}
 	}
-	if len(holders) == 0 {
-		return true
+	if keep > MaxRings || keep == len(d.Waiting) && len(d.Rings) == 1 {
+		return d, Change{}
 	}
-	replicas := min(d.Replicas, len(holders))
-	quorum := replicas/2 + 1
-	return silent+min(lossy, tolerated(replicas)) < quorum
+	next := d.clone()
+	last := len(next.Rings) - 1
+	next.Waiting, next.Rings = slices.Concat(next.Waiting, next.Rings[:last])[:keep], next.Rings[last:]
+	for i := len(d.Waiting); i < keep; i++ {
+		ring := &next.Waiting[i]
+		ring.Settled = d.Last().Version
+		for j, m := range ring.Members {
+			if m.Holds() {
+				ring.Members[j].Standing = d.standing(m)
+			}
+		}
+	}
+	return next.prune(), Change{Reason: ReasonRetire, Ring: old[len(old)-1].Version}
+}
+
+// Standing says what the current ring has of the messages that a holder of an old ring committed.
+type Standing string
+
+// The standings.
+const (
+	HandedOver Standing = ""       // all of them
+	Lossy      Standing = "lossy"  // all that its disk still has after a crash
+	Silent     Standing = "silent" // nothing is certain, because it has not reported
+)
+
+// standing returns the standing of a holder of an old ring.
+func (d Document) standing(m Member) Standing {
+	report, ok := d.Done[m.Name]
+	switch now, member := d.Last().Member(m.Name); {
+	case !ok || report.Version < d.Last().Version || !d.handsOver(m.Name):
+		return Silent
+	case report.Life != m.Life || member && now.Life != m.Life:
+		return Lossy
+	}
+	return HandedOver
+}
+
+// handsOver reports whether the reports of a node count. From format 1 on, nodes leave out the rooms
+// that wait for learners and for nodes outside of the ring, so the reports of these can't count.
+func (d Document) handsOver(name string) bool {
+	m, member := d.Last().Member(name)
+	return d.Format == 0 || member && m.State != Learner
+}
+
+// reported reports whether no holder of the old ring is still going to report.
+func (d Document) reported(old Ring, o Observation) bool {
+	return !slices.ContainsFunc(old.Holders(), func(m Member) bool {
+		_, alive := o.Alive[m.Name]
+		_, member := d.Last().Member(m.Name)
+		return alive && member && !m.Lost && d.handsOver(m.Name) && d.standing(m) == Silent
+	})
+}
+
+// blocks reports whether some room may have messages that were committed in the old ring, and that
+// no node has handed over.
+func (d Document) blocks(old Ring) bool {
+	replicas, holders := d.ReplicasOf(old), len(old.Holders())
+	most := func(match func(Member) bool) int { return old.mostInSet(replicas, match) }
+	silent := most(func(m Member) bool { return d.standing(m) == Silent && !m.Lost })
+	lost := most(func(m Member) bool { return d.standing(m) == Silent && m.Lost })
+	lossy := most(func(m Member) bool { return d.standing(m) == Lossy })
+	unsure := most(func(m Member) bool { return d.standing(m) != HandedOver })
+	sizes := []int{min(replicas, holders)}
+	if len(old.Vacant) > 0 {
+		sizes = append(sizes, min(SmallestSet(replicas), holders))
+	}
+	return slices.ContainsFunc(sizes, func(size int) bool { return unsure > size/2 && Blocked(size, silent, lost, lossy) })
+}
+
+// Blocked reports whether a replica set of this size has to wait for its silent members, because
+// the others may lack a committed message. Lost members don't count as silent.
+func Blocked(size, silent, lost, lossy int) bool {
+	t := tolerated(size)
+	return silent > 0 && (silent+min(lost+lossy, t) > size/2 || lost > t && size > t+1)
 }
 
 // tolerated returns how many replicas may lose their last messages without any loss for the room.
@@ -66,69 +135,6 @@ func tolerated(replicas int) int {
 		return 0
 	}
 	return max(replicas-(replicas/2+1), 1)
-}
-
-// markLost marks removed members as lost after a long absence, so that older rings do not wait for them
-// forever.
-func markLost(d Document, o Observation, r Rules) (Document, Change) {
-	return setLost(d, true, ReasonLost, func(m Member) bool {
-		_, member := d.Last().Member(m.Name)
-		return !member && o.Absent[m.Name].For >= r.GoneAfter
-	})
-}
-
-// replace makes full members of the learners if all holders count as lost. Nobody else has the
-// rooms, so the learners keep what they have copied.
-func replace(d Document, o Observation, r Rules) (Document, Change) {
-	last := d.Last()
-	var members []Member
-	var learners []string
-	for _, m := range last.Members {
-		if _, alive := o.Alive[m.Name]; m.Holds() {
-			if alive || o.Absent[m.Name].For < r.GoneAfter {
-				return d, Change{}
-			}
-			continue
-		} else if alive && m.State == Learner && o.Alive[m.Name].Life == m.Life && !o.Alive[m.Name].Leaving {
-			m.State = Full
-			learners = append(learners, m.Name)
-		}
-		members = append(members, m)
-	}
-	if len(learners) == 0 {
-		return d, Change{}
-	}
-	return change(d, members, ReasonReplace, learners)
-}
-
-// markFound removes the mark of markLost from members that are back.
-func markFound(d Document, o Observation, _ Rules) (Document, Change) {
-	return setLost(d, false, ReasonFound, func(m Member) bool {
-		_, alive := o.Alive[m.Name]
-		return alive
-	})
-}
-
-// setLost sets Lost of matching members in all older rings.
-func setLost(d Document, lost bool, reason Reason, match func(Member) bool) (Document, Change) {
-	next := d.clone()
-	var names []string
-	for _, r := range next.Rings[:len(next.Rings)-1] {
-		for i := range r.Members {
-			m := &r.Members[i]
-			if m.Lost == lost || !match(*m) {
-				continue
-			}
-			m.Lost = lost
-			if !slices.Contains(names, m.Name) {
-				names = append(names, m.Name)
-			}
-		}
-	}
-	if len(names) == 0 {
-		return d, Change{}
-	}
-	return next, Change{Reason: reason, Nodes: names}
 }
 
 // ReportDone returns d with the node's report that it has handed over all rooms for this ring, and

@@ -13,7 +13,7 @@ import (
 const MaxMeta = 512
 
 // Meta is what a node says about itself. Its text must be printable. Its encoded form has at most
-// MaxMeta bytes, of which everything except the text takes less than 80.
+// MaxMeta bytes, of which everything except the text takes less than 110.
 type Meta struct {
 	Cluster  string // id of its cluster, or empty
 	Life     uint64 // incarnation of its store
@@ -30,6 +30,10 @@ type Meta struct {
 	Trouble  string // why it can't store rooms, or empty
 	Stored   bool   // it had rooms when it started
 	Format   uint8  // the newest format of data and messages that it understands
+	Zone     string // may be empty
+	Waiting  uint64 // rooms that it has counted as waiting for absent nodes
+	Owned    uint64 // other rooms that it owned at that count
+	Slow     bool   // it stands still again and again
 
 	// left means that the node leaves the gossip now. Memberlist does not tell its delegates
 	// whether a node has left or died.
@@ -50,7 +54,7 @@ func (r Roles) Has(want Roles) bool { return r&want == want }
 
 // check returns ErrMeta if m is not valid.
 func (m Meta) check() error {
-	for _, text := range []string{m.Cluster, m.Raft, m.HTTP, m.Trouble} {
+	for _, text := range []string{m.Cluster, m.Raft, m.HTTP, m.Trouble, m.Zone} {
 		if !printable(text) {
 			return fmt.Errorf("%q: %w", text, ErrMeta)
 		}
@@ -83,7 +87,7 @@ func (m *Meta) fields() []any {
 		&m.Cluster, &m.Life, &m.Raft, &m.Port, &m.Actors,
 		&m.Roles, &m.Expect, &m.Replicas, &m.History, &m.Leaving,
 		&m.Started, &m.HTTP, &m.left, &m.Trouble, &m.Stored,
-		&m.Format,
+		&m.Format, &m.Zone, &m.Waiting, &m.Owned, &m.Slow,
 	}
 }
 

@@ -98,7 +98,7 @@ func commands() []command {
 		{"rooms", "list the rooms that are awake", "", runRooms},
 		{"usage", "show which rooms and streams take the space", "", runUsage},
 		{"purge", "remove what was deleted from all disks now", "", runPurge},
-		{"members", "list the nodes of a cluster", "", runMembers},
+		{"members", "list the nodes of a cluster, and give up lost ones", "give-up", runMembers},
 		{"health", "check whether a server is running, or ready", "", runHealth},
 		{"cert", "make keys and certificates for the nodes of a cluster", "", runCert},
 		{"token", "make and explain tokens for clients", "explain|secret", runToken},

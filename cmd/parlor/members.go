@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/parlor-sse/parlor/actors"
 )
@@ -28,8 +30,11 @@ type memberAnswer struct {
 }
 
 func runMembers(ctx context.Context, args []string, p process) error {
-	fs := newClientFlags("parlor members", "[FLAGS]", "Lists the nodes of a server's cluster, and says what is wrong with them.")
-	fs.Examples = "parlor members\nparlor members --server http://10.0.0.7:8080"
+	if len(args) > 0 && args[0] == "give-up" {
+		return runGiveUp(ctx, args[1:], p)
+	}
+	fs := newClientFlags("parlor members", "[FLAGS] | give-up [FLAGS] NODE...", "Lists the nodes of a server's cluster, also absent ones, and says what is\nwrong with them.")
+	fs.Examples = "parlor members\nparlor members --server http://10.0.0.7:8080\nparlor members give-up n4"
 	asJSON := fs.Bool("json", false, "print the server's answer")
 	c, _, err := fs.open(args, 0, 0, p)
 	if err != nil {
@@ -54,17 +59,26 @@ func runMembers(ctx context.Context, args []string, p process) error {
 func printRing(w io.Writer, ring ringAnswer) error {
 	fmt.Fprintln(w, ring.summary())
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(tw, "NAME\tADDRESS\tHTTP\tROLES\tSTATE\tVOTE\tLIFE\tHANDOVER\t")
+	zones := slices.ContainsFunc(ring.Members, func(m memberAnswer) bool { return m.Zone != "" })
+	row := func(zone, note string, columns ...string) {
+		if zones {
+			columns = append(columns, zone)
+		}
+		for _, c := range columns {
+			fmt.Fprintf(tw, "%s\t", printable(orDash(c)))
+		}
+		fmt.Fprintln(tw, note)
+	}
+	row("ZONE", "", "NAME", "ADDRESS", "HTTP", "ROLES", "STATE", "VOTE", "LIFE", "HANDOVER")
 	for _, m := range ring.Members {
 		self := ""
 		if m.Self {
 			self = "asked"
 		}
-		columns := []string{m.Name, m.Address, m.HTTP, strings.Join(m.Roles, ","), m.State, m.vote(), m.life(), m.handover(ring)}
-		for _, c := range columns {
-			fmt.Fprintf(tw, "%s\t", printable(orDash(c)))
-		}
-		fmt.Fprintln(tw, self)
+		row(m.Zone, self, m.Name, m.Address, m.HTTP, strings.Join(m.Roles, ","), m.State, m.vote(), m.life(), m.handover(ring))
+	}
+	for _, a := range ring.Absent {
+		row(a.Zone, "", a.Name, "", "", "", "absent", "", "", "")
 	}
 	if err := tw.Flush(); err != nil {
 		return err
@@ -77,7 +91,42 @@ func printRing(w io.Writer, ring ringAnswer) error {
 			fmt.Fprintf(w, "%s: %s\n", printable(m.Name), printable(m.Problem))
 		}
 	}
+	printAbsent(w, ring.RingInfo)
 	return nil
+}
+
+// printAbsent says what each absent node means for the rooms.
+func printAbsent(w io.Writer, ring actors.RingInfo) {
+	var awaited []string
+	for _, a := range ring.Absent {
+		what := "failed"
+		if a.Stopped {
+			what = "was stopped"
+		}
+		if !a.Since.IsZero() {
+			what += " at " + a.Since.UTC().Format(time.RFC3339)
+		}
+		switch {
+		case a.Awaited:
+			what += "; it may have the only copy of accepted messages"
+			awaited = append(awaited, printable(a.Name))
+		case !a.Replaced:
+			what += "; its rooms have fewer replicas until it returns, or until other nodes copy them after --replace-after, if they have the space"
+		case len(ring.Members) < ring.Replicas:
+			what += "; rooms have fewer replicas than they should until it returns, or until you add a node"
+		default:
+			what += "; no room depends on it any more, and parlor members give-up removes it from this list"
+		}
+		fmt.Fprintf(w, "%s: %s\n", printable(a.Name), what)
+	}
+	if len(awaited) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "Rooms that wait for %s: %d", strings.Join(awaited, ", "), ring.WaitingRooms)
+	if ring.UnseenRooms > 0 {
+		fmt.Fprintf(w, ", and about %d of which no node here has a replica", ring.UnseenRooms)
+	}
+	fmt.Fprintf(w, ".\nStart these nodes again. If their disks are lost, see what that costs: parlor members give-up %s\n", strings.Join(awaited, " "))
 }
 
 // summary describes the ring, and its problems, in one line.
@@ -88,6 +137,9 @@ func (r ringAnswer) summary() string {
 		fmt.Fprintf(&b, " of cluster %s", printable(r.Cluster))
 	}
 	fmt.Fprintf(&b, ", leader %s, members %d", printable(orDash(r.Leader)), len(r.Members))
+	if len(r.Absent) > 0 {
+		fmt.Fprintf(&b, ", absent %d", len(r.Absent))
+	}
 	if r.Rings > 1 {
 		fmt.Fprintf(&b, ", older rings not handed over yet %d", r.Rings-1)
 	}

@@ -38,6 +38,8 @@ type config struct {
 	roles         []string        // front, room or both; a single node has both
 	replicas      int             // replicas of a room, 1 to cluster.MaxReplicas
 	deadAfter     time.Duration   // how long a node is dead before others take its rooms
+	replaceAfter  time.Duration   // how long it is away before others copy its rooms
+	zone          string          // may be empty
 	clusterCert   string          // file; these three are empty for plain text
 	clusterKey    string          // file
 	clusterCA     string          // file

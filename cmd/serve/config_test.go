@@ -52,7 +52,7 @@ func TestConfigDefaults(t *testing.T) {
 		corsOrigins: []string{"*"}, access: access{anonymous: anonymousAll, streamsPerToken: 100},
 		sinks:        sinkConfig{group: "parlor", bytes: 256 << 20},
 		streamsPerIP: 1000, logFormat: "text", logLevel: slog.LevelInfo, readyFD: -1,
-		clusterName: "parlor", expect: 1, roles: []string{"front", "room"}, replicas: 3, deadAfter: time.Second,
+		clusterName: "parlor", expect: 1, roles: []string{"front", "room"}, replicas: 3, deadAfter: time.Second, replaceAfter: 10 * time.Minute,
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
@@ -120,7 +120,7 @@ func TestConfigEverySetting(t *testing.T) {
 		"insecure": "true", "insecure-admin": "true", "tls-cert": certFile, "tls-key": keyFile, "streams-per-ip": "7", "max-connections": "9",
 		"log-format": "json", "log-level": "warn", "ready-fd": "3",
 		"cluster": "10.0.0.1:7946", "advertise": "192.0.2.1:17946", "cluster-name": "c.1", "join": "10.0.0.1:7946,db.example:1", "expect": "5",
-		"roles": "room", "replicas": "5", "dead-after": "300ms", "cluster-cert": nodes + "/n-1.pem",
+		"roles": "room", "replicas": "5", "dead-after": "300ms", "replace-after": "1h", "zone": "eu-1a", "cluster-cert": nodes + "/n-1.pem",
 		"cluster-key": nodes + "/n-1-key.pem", "cluster-ca": nodes + "/ca.pem", "gossip-key-file": nodes + "/gossip.key",
 		"jwt-key-file": secret, "jwks-file": webKey, "jwt-issuer": "i", "jwt-audience": "a", "anonymous": "subscribe",
 		"one-stream-per-user": "true", "trusted-proxy": "10.0.0.9/8,::1", "streams-per-token": "3", "streams-per-room": "4",
@@ -137,7 +137,7 @@ func TestConfigEverySetting(t *testing.T) {
 		insecure: true, adminOpen: true, tlsCert: certFile, tlsKey: keyFile, streamsPerIP: 7, maxConnections: 9,
 		logFormat: "json", logLevel: slog.LevelWarn, readyFD: 3,
 		cluster: "10.0.0.1:7946", advertise: "192.0.2.1:17946", clusterName: "c.1", join: []string{"10.0.0.1:7946", "db.example:1"}, expect: 5,
-		roles: []string{"room"}, replicas: 5, deadAfter: 300 * time.Millisecond, clusterCert: nodes + "/n-1.pem",
+		roles: []string{"room"}, replicas: 5, deadAfter: 300 * time.Millisecond, replaceAfter: time.Hour, zone: "eu-1a", clusterCert: nodes + "/n-1.pem",
 		clusterKey: nodes + "/n-1-key.pem", clusterCA: nodes + "/ca.pem", gossipKeyFile: nodes + "/gossip.key",
 		access: access{
 			jwtKeyFiles: []string{secret}, jwksFiles: []string{webKey}, jwtIssuer: "i", jwtAudience: "a", anonymous: anonymousSubscribe, onePerUser: true,

@@ -39,7 +39,7 @@ func (n *Node) watchHealth(ctx context.Context) {
 	for {
 		t := n.trouble()
 		n.exitIfDiskHangs(t)
-		trouble := cmp.Or(t.Why, damage.trouble(n), links.trouble(n))
+		trouble := cmp.Or(t.Why, damage.trouble(n), links.trouble(n), n.slowness())
 		if trouble != suspended {
 			n.suspend(ctx, trouble)
 			suspended = trouble

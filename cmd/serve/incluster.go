@@ -39,6 +39,8 @@ func (n *Node) openCluster(ctx context.Context) error {
 		cfg.Roles = append(cfg.Roles, cluster.Role(r))
 	}
 	cfg.Replicas, cfg.History, cfg.DeadAfter = c.replicas, c.history, c.deadAfter
+	cfg.Zone, cfg.GoneAfter = c.zone, c.replaceAfter
+	cfg.Space, cfg.Hangs = n.space, n.committing
 	cfg.Dir, cfg.Keys, cfg.HTTP = c.data, c.gossipKeys, n.Addr().String()
 	if c.identity != nil {
 		cfg.TLS = c.identity
@@ -55,6 +57,28 @@ func (n *Node) openCluster(ctx context.Context) error {
 		}
 	})
 	return nil
+}
+
+// slowness says in a few words that this node has stepped aside because it is slow, or returns "".
+func (n *Node) slowness() string {
+	if n.cluster == nil {
+		return ""
+	}
+	return n.cluster.Slow()
+}
+
+// space returns the space on the disk of the store.
+func (n *Node) space() (cluster.Space, error) {
+	free, total, err := n.store.Space()
+	return cluster.Space{Used: n.store.Used(), Free: free, Total: total}, err
+}
+
+// zone checks the name of a zone. It may be empty, because that is what a missing label of Kubernetes gives.
+func zone(value string) (string, error) {
+	if len(value) > cluster.MaxZone || notInName.MatchString(value) {
+		return "", fmt.Errorf("%q is not the name of a zone: use up to %d of A-Z a-z 0-9 . _ -", value, cluster.MaxZone)
+	}
+	return value, nil
 }
 
 // checkFormerCluster refuses to run a former member of a cluster as a single node. The other

@@ -42,6 +42,7 @@ type Node struct {
 	public      []net.Listener // one, or one for each loopback address
 	admin       []net.Listener // the same; none if --admin is off
 	store       *pebblestore.Store
+	committing  func() time.Duration // how long the present commit has taken
 	committer   *persistence.Committer
 	disk        func() pebblestore.DiskTrouble // of store
 	diskFull    atomic.Bool                    // there is no space for durable streams

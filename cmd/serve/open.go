@@ -80,7 +80,9 @@ func (n *Node) openStore(ctx context.Context) error {
 	if n.cfg.cluster != "" {
 		cfg.Gather = 3 * time.Millisecond
 	}
-	committer, err := persistence.OpenCommitter(store, cfg)
+	timed := &timedStore{Store: store, opened: time.Now()}
+	n.committing = timed.hangs
+	committer, err := persistence.OpenCommitter(timed, cfg)
 	if err != nil {
 		return err
 	}
@@ -155,6 +157,9 @@ func (n *Node) configureHTTP() httpfront.Config {
 	n.cfg.access.apply(&cfg)
 	cfg.DefaultKind, cfg.Guard = n.program.DefaultKind, n.memory.guard
 	cfg.Kafka, cfg.Backup = n.kafkaStatus, n.writeBackup
+	if n.cluster != nil {
+		cfg.Absent = n.cluster
+	}
 	cfg.Storage = storage{n}
 	cfg.Logger, cfg.Registry = n.log, n.registry
 	return cfg

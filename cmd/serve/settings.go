@@ -52,6 +52,8 @@ const (
 const (
 	minDeadAfter = 100 * time.Millisecond
 	maxDeadAfter = time.Hour
+
+	maxReplaceAfter = 365 * 24 * time.Hour
 )
 
 // What clients may do without a token.
@@ -109,9 +111,13 @@ func settings(p Program, c *config) []setting {
 		{"roles", "ROLES", "front,room", list(&c.roles, oneOf(string(cluster.RoleFront), string(cluster.RoleRoom))),
 			"tasks of this node in the cluster: front (serves clients), room (owns rooms and stores replicas)"},
 		{"replicas", "N", "3", one(&c.replicas, number(1, cluster.MaxReplicas)),
-			"number of replicas of each room, 1 to 7, the same on every node; fewer if the cluster has fewer nodes"},
+			"number of replicas of each room, 1 to 7; fewer if the cluster has fewer nodes; a new number takes effect when all nodes have it"},
+		{"zone", "NAME", "", one(&c.zone, zone),
+			"zone of this node, such as a rack or an availability zone; the replicas of a room are put into different zones (default: none)"},
 		{"dead-after", "DURATION", "1s", one(&c.deadAfter, duration(minDeadAfter, maxDeadAfter)),
 			"time between gossip reporting a node as dead and other nodes taking its rooms"},
+		{"replace-after", "DURATION", "10m", one(&c.replaceAfter, duration(time.Second, maxReplaceAfter)),
+			"time for which a node may be away before other nodes copy its rooms; this gives up no data"},
 		{"cluster-cert", "FILE", "", one(&c.clusterCert, filePath),
 			"certificate of this node, PEM; with cluster-key and cluster-ca the nodes authenticate each other and encrypt; parlor cert makes all three (default: plain text)"},
 		{"cluster-key", "FILE", "", one(&c.clusterKey, filePath),

@@ -28,7 +28,7 @@ const (
 func (r *Rebalancer) catchUp(ctx context.Context, v *cluster.View) bool {
 	for i := range v.Ring().Members() {
 		m := &v.Ring().Members()[i]
-		if m.Holds() && !r.pullAll(ctx, m.Name, &rpc.Pull{Ring: v.Ring().Version(), Limit: digestsLimit, Digests: true}) {
+		if m.Holds() && m.Name != r.cfg.Node && !r.pullAll(ctx, m.Name, &rpc.Pull{Ring: v.Ring().Version(), Limit: digestsLimit, Digests: true}) {
 			return false
 		}
 	}
@@ -82,6 +82,9 @@ func (r *Rebalancer) storeAll(ctx context.Context, holder string, req *rpc.Pull,
 			continue
 		}
 		work.Go(func() {
+			if !r.waitForSpace(ctx, key, &t) {
+				return
+			}
 			stored := false
 			for !stored && ctx.Err() == nil {
 				differs[i], stored = r.cfg.Replicas.Store(ctx, holder, key, t)
@@ -153,11 +156,10 @@ func (r *Rebalancer) ServePull(learner string, m *rpc.Pull) {
 	}
 	r.serve(func() {
 		v := r.cfg.Place.Current()
-		next, err := promoted(v.Ring())
-		if err != nil || v.Ring().Version() != m.Ring {
+		if v.Ring().Version() != m.Ring {
 			return
 		}
-		page, err := r.page(v, next, learner, m)
+		page, err := r.page(v, v.Ring().Promoted(), learner, m)
 		if err != nil {
 			r.cfg.Logger.Error("could not read the rooms for a learner", "learner", learner, "err", err)
 			return
@@ -168,17 +170,6 @@ func (r *Rebalancer) ServePull(learner string, m *rpc.Pull) {
 		}
 		r.cfg.SendLarge(learner, about, func() *rpc.ToReplica { return rpc.ToReplicaOf(page) })
 	})
-}
-
-// promoted returns the ring with all its learners as holders.
-func promoted(r *cluster.Ring) (*cluster.Ring, error) {
-	members := slices.Clone(r.Members())
-	for i := range members {
-		if members[i].State == cluster.StateLearner {
-			members[i].State = cluster.StateFull
-		}
-	}
-	return cluster.NewRing(r.Version()+1, members)
 }
 
 // startOf returns the key from which on rooms are requested.

@@ -6,6 +6,12 @@
 // to offer, it tells the cluster. When all nodes have done so, the older ring ends. In the end,
 // each node deletes the rooms that do not belong to it any more.
 //
+// A room of which too few replicas are here is not offered. It waits, and the older ring continues to
+// count for it alone. The nodes count such rooms for operators.
+//
+// A node takes no copy of a further room if that would leave less than a reserve of its disk free. It
+// gets these rooms when there is space again.
+//
 // A node that joins, or that was restarted, is a learner until it has the rooms that it will hold.
 // It gets digests of them from their owners, page by page. If its disk has the same contents of a
 // room, only the fence is written, so that the replica follows the present owner. Otherwise the

@@ -76,14 +76,13 @@ func (o *offers) clear() {
 	clear(o.waiting)
 }
 
-// offer offers all stored rooms that are wanted to their owners. If then is set, it is called for
+// offer offers all rooms of the walk to their owners. If then is set, it is called for
 // each room that was adopted. offer reports whether all were adopted before ctx ended.
-func (r *Rebalancer) offer(ctx context.Context, wanted func(persistence.RoomKey) bool, then func(persistence.RoomKey)) bool {
+func (r *Rebalancer) offer(ctx context.Context, w walk, then func(persistence.RoomKey)) bool {
 	defer r.pending.Store(0)
 	defer r.offers.clear()
 	again := time.NewTicker(offerRetryInterval)
 	defer again.Stop()
-	w := walk{store: r.cfg.Store, wanted: wanted}
 	for {
 		for r.offers.count() < offerWindow && !w.ended {
 			page, err := w.page(offerPage)
@@ -157,6 +156,7 @@ type walk struct {
 	wanted func(persistence.RoomKey) bool
 	from   persistence.RoomKey // the first one that was not read yet
 	ended  bool
+	atEnd  func() // is called when all rooms were read; may be nil
 }
 
 // page returns the next rooms that are wanted, at most limit.
@@ -174,7 +174,9 @@ func (w *walk) page(limit int) ([]persistence.RoomKey, error) {
 		}
 		return true
 	})
-	w.ended = ended
+	if w.ended = ended; ended && err == nil && w.atEnd != nil {
+		w.atEnd()
+	}
 	return page, err
 }
 

@@ -61,15 +61,16 @@ func (p *Placement) Left(node string) bool {
 	return p.clustered && v != nil && !slices.ContainsFunc(v.Ring().Members(), func(m cluster.Member) bool { return m.Name == node })
 }
 
-// ReplicaSets returns the room's replica sets in all rings that count.
+// ReplicaSets returns the room's replica sets in all rings that count for it.
 func (p *Placement) ReplicaSets(key persistence.RoomKey) []replication.ReplicaSet {
 	v := p.view.Load()
 	if v == nil {
 		return nil
 	}
-	sets := make([]replication.ReplicaSet, 0, len(v.Rings))
-	for _, r := range v.Rings {
-		sets = append(sets, replicaSetOf(r, key, v.Replicas))
+	rings := v.RingsOf(key.Kind, key.Name)
+	sets := make([]replication.ReplicaSet, 0, len(rings))
+	for _, r := range rings {
+		sets = append(sets, replicaSetOf(r, key, v.ReplicasOf(r)))
 	}
 	return sets
 }
@@ -96,8 +97,9 @@ func inReplicaSet(r *cluster.Ring, key persistence.RoomKey, replicas int, node s
 // ring that still counts.
 func moved(v *cluster.View, key persistence.RoomKey) bool {
 	now := replicaSetOf(v.Ring(), key, v.Replicas)
-	for _, r := range v.Rings[:len(v.Rings)-1] {
-		if !replicaSetOf(r, key, v.Replicas).Equal(now) {
+	rings := v.RingsOf(key.Kind, key.Name)
+	for _, r := range rings[:len(rings)-1] {
+		if !replicaSetOf(r, key, v.ReplicasOf(r)).Equal(now) {
 			return true
 		}
 	}

@@ -41,6 +41,12 @@ type Config struct {
 	Awake   func(persistence.RoomKey) bool
 	Confirm func(context.Context, persistence.RoomKey) bool
 
+	// Counted gets this node's count of the rooms that wait. Space returns the space on the disk of
+	// Store, and may be nil.
+	Counted func(cluster.Tally)
+	Space   func() (cluster.Space, error)
+
+	NoSpace   prometheus.Counter // copies of rooms that were refused or postponed
 	Postponed prometheus.Counter // requests of other nodes that were not served
 	Logger    *slog.Logger
 }
@@ -56,6 +62,7 @@ type Rebalancer struct {
 
 	offers    offers
 	safe      safeRooms
+	reserve   reserve
 	requests  atomic.Uint64           // for pages of replicas, so far
 	requested atomic.Pointer[request] // the newest one; nil before the first
 
@@ -70,6 +77,7 @@ func New(cfg Config) *Rebalancer {
 	return &Rebalancer{
 		cfg: cfg, stop: make(chan struct{}),
 		serving: make(chan struct{}, 8),
+		reserve: reserve{refused: make(chan struct{}, 1)},
 		offers:  offers{waiting: make(map[persistence.RoomKey]func(persistence.RoomKey)), progress: make(chan struct{}, 1)},
 	}
 }
@@ -101,11 +109,13 @@ func (r *Rebalancer) run() {
 func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	ring := v.Ring()
 	self := ring.Member(r.cfg.Node)
-	if len(v.Rings) > 1 {
-		if !r.offer(ctx, func(key persistence.RoomKey) bool { return moved(v, key) }, nil) {
+	if len(v.Waiting)+len(v.Rings) > 1 && (v.HandsOver(r.cfg.Node) || !v.Upgraded()) {
+		if !r.handOver(ctx, v) {
 			return
 		}
 		r.cfg.Members.Done(ring.Version())
+	} else {
+		r.cfg.Counted(cluster.Tally{Ring: ring.Version()})
 	}
 	if self != nil && self.State == cluster.StateLearner && self.Has(cluster.RoleRoom) {
 		if !r.catchUp(ctx, v) {
@@ -117,7 +127,10 @@ func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	// A node that is about to hold rooms, or to come back, keeps what it has, because it will need
 	// most of it.
 	if len(v.Rings) == 1 && self != nil && self.Holds() {
+		var copying sync.WaitGroup
+		copying.Go(func() { r.copyRefused(ctx, v) })
 		r.tidyUp(ctx, v)
+		copying.Wait()
 	}
 }
 

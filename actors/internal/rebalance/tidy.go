@@ -27,14 +27,18 @@ const (
 // safe. It returns when none is left, or when ctx ends.
 func (r *Rebalancer) tidyUp(ctx context.Context, v *cluster.View) {
 	ring := v.Ring()
-	obsolete := func(key persistence.RoomKey) bool { return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) }
+	obsolete := func(key persistence.RoomKey) bool {
+		return !inReplicaSet(ring, key, v.Replicas, r.cfg.Node) && len(v.RingsOf(key.Kind, key.Name)) == 1
+	}
 	for pause := firstTidyPause; ; pause = min(2*pause, lastTidyPause) {
 		w := walk{store: r.cfg.Store, wanted: obsolete}
 		if left, err := w.page(1); err == nil && len(left) == 0 {
-			r.tidy.Store(ring.Version())
+			if len(v.Waiting) == 0 { // else replicas that older rings count on may remain
+				r.tidy.Store(ring.Version())
+			}
 			return
 		}
-		if !r.offer(ctx, obsolete, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) }) || !sleep(ctx, pause) {
+		if !r.offer(ctx, walk{store: r.cfg.Store, wanted: obsolete}, func(key persistence.RoomKey) { r.cfg.Replicas.Forget(key, func(error) {}) }) || !sleep(ctx, pause) {
 			return
 		}
 	}
@@ -46,7 +50,7 @@ func (r *Rebalancer) Tidy() uint64 { return r.tidy.Load() }
 // AllTidy reports whether no node of the view has or copies replicas that it need not hold. The function
 // returns Tidy of another node.
 func (r *Rebalancer) AllTidy(v *cluster.View, tidy func(node string) uint64) bool {
-	if v == nil || len(v.Rings) > 1 {
+	if v == nil || len(v.Waiting)+len(v.Rings) > 1 {
 		return false
 	}
 	return !slices.ContainsFunc(v.Ring().Members(), func(m cluster.Member) bool {
@@ -64,6 +68,9 @@ func (r *Rebalancer) AllTidy(v *cluster.View, tidy func(node string) uint64) boo
 // it: those of rooms that were deleted, or that the learner will not hold. It reports whether it was
 // done before ctx ended.
 func (r *Rebalancer) dropUnlisted(ctx context.Context, holder string, req *rpc.Pull, page *rpc.Pulled) bool {
+	if self := r.cfg.Place.Current().Ring().Member(r.cfg.Node); self != nil && self.Holds() {
+		return true // it only copies rooms for which it had no space
+	}
 	listed := make(map[persistence.RoomKey]bool, len(page.Replicas))
 	for _, m := range page.Replicas {
 		listed[m.Room.Key()] = true

@@ -55,9 +55,7 @@ func TestClusterRefuses(t *testing.T) {
 		flags []string
 		says  []string
 	}{
-		"a name that is taken":  {[]string{"--node", "n1"}, []string{"n1"}},
-		"another replica count": {[]string{"--replicas", "2"}, []string{"2", "3", "replicas"}},
-		"another history":       {[]string{"--history", "10"}, []string{"10", "1000", "history"}},
+		"a name that is taken": {[]string{"--node", "n1"}, []string{"n1"}},
 	} {
 		outsider := outsiderArgs(c, append([]string{"--gossip-key-file", key}, tc.flags...)...)
 		p := parlor(t, outsider...)
