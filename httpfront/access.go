@@ -113,6 +113,7 @@ const (
 	accessSubscribe access = iota // subscribe, and read the room's state
 	accessPublish                 // publish
 	accessPresence                // see who is subscribed
+	accessDelete                  // delete the room
 )
 
 // allRooms is a pattern and not a valid room name. A client may create rooms if it may publish to
@@ -145,6 +146,8 @@ func (az *authorizer) grants(c *auth.Claims, want access, room persistence.RoomK
 		return az.anonymous == AnonymousAll || az.anonymous == AnonymousSubscribe && want == accessSubscribe
 	case want == accessPublish:
 		return c.MayPublish(room.Kind, room.Name)
+	case want == accessDelete:
+		return c.MayDelete(room.Kind, room.Name)
 	case want == accessPresence:
 		return c.MaySeeSubscribers(room.Kind, room.Name)
 	}
@@ -159,9 +162,12 @@ func accessRefused(c *auth.Claims) error {
 	return errForbidden
 }
 
-// authorizeBackup checks a request for a backup. A backup has the rooms of all kinds, private ones
-// included, and the key that signs webhooks. So the token has to allow everything.
-func (az *authorizer) authorizeBackup(r *http.Request) error {
+// authorizeOperator checks a request at the admin address that can read or destroy rooms of all kinds,
+// private ones included, such as a backup. So the token has to allow everything. Refusals begin with what.
+func (az *authorizer) authorizeOperator(r *http.Request, what string) error {
+	if new(http.CrossOriginProtection).Check(r) != nil {
+		return errForbidden.withMessage("Web pages must not use the admin address.")
+	}
 	if az.verifier == nil {
 		return nil
 	}
@@ -182,7 +188,7 @@ func (az *authorizer) authorizeBackup(r *http.Request) error {
 	case claims == nil && az.anonymous != AnonymousAll:
 		return errTokenMissing
 	case claims != nil && !claims.Unlimited():
-		return errForbidden.withMessage("A backup needs a token that allows everything: parlor token --kind '*' --subscribe '*' --publish '*'.")
+		return errForbidden.withMessage(what + " needs a token that allows everything: parlor token --kind '*' --subscribe '*' --publish '*'.")
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // Admin answers operators: health, readiness, metrics, profiles, and the state of any room,
@@ -41,6 +43,7 @@ func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 		mux.Handle("GET /metrics", promhttp.HandlerFor(g, promhttp.HandlerOpts{}))
 	}
 	mux.HandleFunc("GET /rooms/{room}", checkQuery(roomParams, adminJSON(a.room)))
+	mux.HandleFunc("DELETE /rooms/{room}", checkQuery(roomParams, a.deleteRoom))
 	stopping, stop := context.WithCancel(context.Background())
 	mux.HandleFunc("GET /backup", checkQuery("", a.backup(stopping)))
 	mux.HandleFunc("GET /usage", checkQuery("kind prefix", a.withStorage(stopping, a.usage)))
@@ -166,19 +169,8 @@ func (a *Admin) room(r *http.Request) ([]byte, error) {
 	rooms := a.server.rooms
 	ctx, cancel := context.WithTimeout(r.Context(), rooms.timeout)
 	defer cancel()
-	q, err := parseQuery([]byte(r.URL.RawQuery))
+	room, err := a.roomOf(ctx, r)
 	if err != nil {
-		return nil, err
-	}
-	kind, err := q.kind()
-	if err != nil {
-		return nil, err
-	}
-	room, err := roomKey(kind, r.PathValue("room"))
-	if err != nil {
-		return nil, err
-	}
-	if room, err = rooms.resolve(ctx, room); err != nil {
 		return nil, err
 	}
 	info, err := rooms.Info(ctx, room)
@@ -186,6 +178,22 @@ func (a *Admin) room(r *http.Request) ([]byte, error) {
 		return nil, err
 	}
 	return json.Marshal(info)
+}
+
+// roomOf returns the room that the request names.
+func (a *Admin) roomOf(ctx context.Context, r *http.Request) (room persistence.RoomKey, err error) {
+	q, err := parseQuery([]byte(r.URL.RawQuery))
+	if err != nil {
+		return room, err
+	}
+	kind, err := q.kind()
+	if err != nil {
+		return room, err
+	}
+	if room, err = roomKey(kind, r.PathValue("room")); err != nil {
+		return room, err
+	}
+	return a.server.rooms.resolve(ctx, room)
 }
 
 func refuseAdmin(w http.ResponseWriter, err error) {

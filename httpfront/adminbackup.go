@@ -47,7 +47,7 @@ func (a *Admin) backup(stopping context.Context) http.HandlerFunc {
 	s := a.server
 	var running sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := s.auth.authorizeBackup(r); err != nil {
+		if err := s.auth.authorizeOperator(r, "A backup"); err != nil {
 			refuseAdmin(w, err)
 			return
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/parlor-sse/parlor/actors"
 )
@@ -24,12 +23,8 @@ var errCantGiveUp = refusal{status: 409, code: "cant_give_up", message: "This se
 // That can destroy data, and the answer names rooms of all kinds, so it needs the rights of a backup.
 func (a *Admin) giveUp(r *http.Request) ([]byte, error) {
 	s := a.server
-	if err := s.auth.authorizeBackup(r); err != nil {
-		no := refusalOf(err)
-		return nil, no.withMessage(strings.Replace(no.message, "A backup", "Giving nodes up", 1))
-	}
-	if new(http.CrossOriginProtection).Check(r) != nil {
-		return nil, errForbidden.withMessage("A web page can't give nodes up.")
+	if err := s.auth.authorizeOperator(r, "Giving nodes up"); err != nil {
+		return nil, err
 	}
 	if s.cfg.Absent == nil {
 		return nil, errCantGiveUp

@@ -65,15 +65,10 @@ const maxPrefix = 1024
 func (a *Admin) withStorage(stopping context.Context, handle func(context.Context, http.ResponseWriter, *http.Request)) http.HandlerFunc {
 	s := a.server
 	var running sync.Mutex
-	pages := http.NewCrossOriginProtection()
 	return func(w http.ResponseWriter, r *http.Request) {
-		err := s.auth.authorizeBackup(r)
+		err := s.auth.authorizeOperator(r, "This request")
 		switch {
 		case err != nil:
-			no := refusalOf(err)
-			err = no.withMessage(strings.Replace(no.message, "A backup", "This request", 1))
-		case pages.Check(r) != nil:
-			err = errForbidden.withMessage("Web pages must not use the admin address.")
 		case s.cfg.Storage == nil:
 			err = errNoStorage
 		case !running.TryLock():

@@ -115,6 +115,7 @@ func TestPreflight(t *testing.T) {
 		{"/rooms/%zz", "GET, POST, OPTIONS", some},
 		{"*", "GET, POST, OPTIONS", some},
 		{"/connect?%zz", "GET, POST, OPTIONS", some},
+		{"/rooms/a", "GET, HEAD, DELETE, OPTIONS", some},
 		{"/rooms/a/fetch", all, some},
 		{"/rooms/a/fetch/b/c?d", all, some},
 		{"/own/x", "PUT, OPTIONS", some},

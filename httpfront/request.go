@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"net/url"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -105,6 +106,9 @@ func (s *Server) dispatch(rq *request) error {
 		return errHost
 	}
 	if string(h.Method()) == fasthttp.MethodOptions {
+		if _, err := url.PathUnescape(string(rq.target.path)); err != nil {
+			p = nil // no route would accept it
+		}
 		preflight(rq.ctx, p)
 		return nil
 	}

@@ -39,6 +39,7 @@ func (s *Server) table() []route {
 		{method: get, pattern: "/rooms", handle: api.listRooms, query: roomListParams, needs: Everything, about: "Rooms awake on this node", answers: typeJSON},
 		{method: post, pattern: "/rooms", handle: api.createRoom, query: roomParams, about: "A new room without a name", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}", handle: api.withRoom(api.room, accessSubscribe), query: roomParams, about: "One room: its object id, position and connection count", answers: typeJSON},
+		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}", handle: api.withRoom(api.deleteRoom, accessDelete), query: roomParams, about: "Delete a room", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}/history", handle: api.withRoom(api.history, accessSubscribe), query: roomParams, about: "The messages that a room keeps", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}/subscribers", handle: api.withRoom(api.subscribers, accessPresence), query: roomParams, about: "The streams of a room", answers: typeJSON},
 		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}/subscribers/{client}", handle: api.withRoom(api.disconnect, accessPresence, accessPublish), query: roomParams, about: "End a client's streams of a room", answers: typeJSON},
@@ -85,6 +86,9 @@ func (s *Server) durableRoutes() (routes []route) {
 		routes = append(routes, route{
 			method: fasthttp.MethodGet, pattern: "/streams", handle: d.listStreams, query: streamListParams, needs: Everything,
 			about: "Paths of the Durable Streams", answers: typeJSON,
+		}, route{
+			method: fasthttp.MethodDelete, pattern: "/streams", handle: d.deleteStreams, query: streamListParams,
+			about: "Delete the Durable Streams with a prefix", answers: typeJSON,
 		})
 	}
 	for _, method := range []string{

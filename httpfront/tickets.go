@@ -106,5 +106,6 @@ func (a *ticketAPI) durableClaims(rq *request) (*auth.Claims, error) {
 	}
 	only := *rq.claims
 	only.Kinds, only.Subscribe, only.Publish, only.Presence = []string{durable.KindName}, []string{path}, nil, false
+	only.Delete = nil
 	return &only, nil
 }

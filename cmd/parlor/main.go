@@ -95,7 +95,7 @@ func commands() []command {
 		{"publish", "send messages to a room", "", runPublish},
 		{"tail", "print the events of rooms, or follow a durable stream", "", runTail},
 		{"stream", "use durable streams, which keep everything", "create|append|read|list|close|delete", runStream},
-		{"rooms", "list the rooms that are awake", "", runRooms},
+		{"rooms", "list the rooms that are awake, or delete rooms", "delete", runRooms},
 		{"usage", "show which rooms and streams take the space", "", runUsage},
 		{"purge", "remove what was deleted from all disks now", "", runPurge},
 		{"members", "list the nodes of a cluster, and give up lost ones", "give-up", runMembers},

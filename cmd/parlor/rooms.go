@@ -13,10 +13,13 @@ import (
 const roomsAbout = `Lists the rooms that are awake at a server. A room that is not used for some
 time (--idle of parlor serve) sleeps: it keeps its messages, and wakes up when a
 client connects or publishes. parlor usage --all lists all rooms of the cluster,
-also those that sleep, with their sizes.`
+also those that sleep, with their sizes. parlor rooms delete deletes rooms.`
 
 func runRooms(ctx context.Context, args []string, p process) error {
-	fs := newClientFlags("parlor rooms", "[FLAGS]", roomsAbout)
+	if len(args) > 0 && args[0] == "delete" {
+		return runRoomsDelete(ctx, args[1:], p)
+	}
+	fs := newClientFlags("parlor rooms", "[FLAGS] | delete [FLAGS] ROOM...", roomsAbout)
 	fs.Examples = "parlor rooms\nparlor rooms --kind counter --json"
 	kind := fs.String("kind", "", "`KIND`: list only rooms of this kind (default: all)")
 	asLines := fs.Bool("json", false, "print each room as a line of JSON")

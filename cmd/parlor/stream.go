@@ -27,7 +27,7 @@ read from any position. PATH is the part of its URL after /v1/stream/.
   read     write the data to standard output; parlor tail waits for more
   list     list the paths of all streams
   close    end a stream: nothing can be appended any more
-  delete   delete a stream and its data
+  delete   delete a stream and its data, or all streams with a prefix
 
 Each has a --help.`
 
@@ -98,17 +98,6 @@ func runStreamClose(ctx context.Context, args []string, p process) error {
 		return err
 	}
 	return s.change(ctx, p.stdout, http.MethodPost, http.Header{durable.HeaderClosed: {"true"}})
-}
-
-func runStreamDelete(ctx context.Context, args []string, p process) error {
-	fs := newClientFlags("parlor stream delete", "[FLAGS] PATH",
-		"Deletes a stream with all its data. Forks of it keep what they have from it.")
-	fs.Examples = "parlor stream delete jobs/7"
-	s, _, err := fs.openStream(args, 1, p)
-	if err != nil {
-		return err
-	}
-	return s.change(ctx, p.stdout, http.MethodDelete, nil)
 }
 
 // changeTimeout is how long to try to create, close or delete a stream.

@@ -90,6 +90,7 @@ func runTokenMake(_ context.Context, args []string, p process) error {
 	fs.DurationVar(&o.ttl, "ttl", time.Hour, "`DURATION` for which the token is valid")
 	fs.Var((*list)(&grants.Subscribe), "subscribe", "`ROOM,...` to which the client may subscribe (default: none)")
 	fs.Var((*list)(&grants.Publish), "publish", "`ROOM,...` to which the client may publish (default: none)")
+	fs.Var((*list)(&grants.Delete), "delete", "`ROOM,...` that the client may delete (default: none)")
 	fs.Var((*list)(&grants.Kinds), "kind", "`KIND,...` of these rooms; * for all kinds (default: the default kind)")
 	fs.BoolVar(&grants.Presence, "presence", false, "the client may see who is subscribed to the rooms of --subscribe")
 	if _, err := fs.Parse(args, 0, 0, p.stdout); err != nil {

@@ -173,6 +173,9 @@ func (s *claims) print(line func(name, text string), now time.Time) {
 	}
 	line("may listen to", orDash(strings.Join(s.Grants.Subscribe, ", ")))
 	line("may publish to", orDash(strings.Join(s.Grants.Publish, ", ")))
+	if len(s.Grants.Delete) > 0 {
+		line("may delete", strings.Join(s.Grants.Delete, ", "))
+	}
 	line("of kinds", kinds)
 	line("sees listeners", presence)
 }

@@ -55,6 +55,7 @@ type config struct {
 	queueBytes    int           // maximum number of bytes that wait for a stream
 	slow          string        // close, gap or latest: what happens to a stream that is slower
 	idle          time.Duration // time without use after which a room sleeps; positive
+	lifetimes     []lifetime    // after which unused rooms are deleted
 	drain         time.Duration // time in which the streams are closed at the end; 0 closes them at once
 
 	corsOrigins []string // "*" alone, or scheme://host[:port] in lower case

@@ -116,7 +116,8 @@ func TestConfigEverySetting(t *testing.T) {
 	values := map[string]string{
 		"listen": "[::1]:0", "admin": "off", "data": "/d", "node": "n-1", "durability": "quorum-memory", "history": "1000", "max-message": "64KiB",
 		"update": "0", "heartbeat": "1s", "queue-messages": "1", "queue-bytes": "1MB", "slow": "gap", "idle": "1h",
-		"drain": "0s", "cors-origin": "https://a.example,http://b.example:81", "host": "a.example:81,[::1]",
+		"room-lifetime": "30d,job-*=1h",
+		"drain":         "0s", "cors-origin": "https://a.example,http://b.example:81", "host": "a.example:81,[::1]",
 		"insecure": "true", "insecure-admin": "true", "tls-cert": certFile, "tls-key": keyFile, "streams-per-ip": "7", "max-connections": "9",
 		"log-format": "json", "log-level": "warn", "ready-fd": "3",
 		"cluster": "10.0.0.1:7946", "advertise": "192.0.2.1:17946", "cluster-name": "c.1", "join": "10.0.0.1:7946,db.example:1", "expect": "5",
@@ -133,6 +134,7 @@ func TestConfigEverySetting(t *testing.T) {
 	want := config{
 		listen: "[::1]:0", data: "/d", node: "n-1", durability: "quorum-memory", history: 1000, maxMessage: 65_536,
 		heartbeat: time.Second, queueMessages: 1, queueBytes: 1e6, slow: "gap", idle: time.Hour,
+		lifetimes:   []lifetime{{"*", 30 * 24 * time.Hour}, {"job-*", time.Hour}},
 		corsOrigins: []string{"https://a.example", "http://b.example:81"}, hosts: []string{"a.example:81", "[::1]"},
 		insecure: true, adminOpen: true, tlsCert: certFile, tlsKey: keyFile, streamsPerIP: 7, maxConnections: 9,
 		logFormat: "json", logLevel: slog.LevelWarn, readyFD: 3,

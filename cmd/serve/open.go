@@ -136,6 +136,10 @@ func (n *Node) configureRooms() actors.Config {
 	}
 	cfg.History, cfg.Update, cfg.Heartbeat, cfg.Idle = c.history, c.update, c.heartbeat, c.idle
 	cfg.MaxMessage, cfg.QueueMessages, cfg.QueueBytes = c.maxMessage, c.queueMessages, c.queueBytes
+	cfg.Lifetimes = make(map[string]time.Duration)
+	for _, l := range c.lifetimes {
+		cfg.Lifetimes[l.rooms] = l.duration
+	}
 	cfg.Memory, cfg.Guard = n.memory.rooms, n.memory.guard
 	cfg.Kinds, cfg.NodeHandlers = n.program.Kinds, n.nodeHandlers()
 	n.withSinks(&cfg)

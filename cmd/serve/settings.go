@@ -94,6 +94,8 @@ func settings(p Program, c *config) []setting {
 			"what happens to a stream that is slower: close (it ends, and the client resumes), gap (it skips to the messages that the room keeps), latest (it skips to the newest message)"},
 		{"idle", "DURATION", "60s", one(&c.idle, duration(minInterval, maxInterval)),
 			"time without use after which a room sleeps"},
+		{"room-lifetime", "[ROOMS=]DURATION", "", list(&c.lifetimes, roomLifetime),
+			"time without use after which a room is deleted; ROOMS is a name, or the beginning of names and *; may be repeated; the same on every node (default: rooms stay for ever)"},
 		{"drain", "DURATION", "15s", one(&c.drain, duration(0, maxInterval)),
 			"time in which streams are closed when the server stops; 0 closes them all at once"},
 

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/cluster"
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
@@ -149,6 +150,25 @@ func intervalOrZero(value string) (time.Duration, error) {
 		err = fmt.Errorf("%s is out of range: use a duration from %s to %s, or 0 for none", d, minInterval, maxInterval)
 	}
 	return d, err
+}
+
+// lifetime is how long rooms stay after their last use.
+type lifetime struct {
+	rooms    string // a name, or the beginning of names and *
+	duration time.Duration
+}
+
+// roomLifetime accepts ROOMS=DURATION, or a duration for all rooms.
+func roomLifetime(value string) (l lifetime, err error) {
+	rooms, text, named := strings.Cut(value, "=")
+	if !named {
+		rooms, text = "*", value
+	}
+	l.rooms = rooms
+	if l.duration, err = cli.ParseDuration(text); err != nil {
+		return l, err
+	}
+	return l, actors.CheckLifetime(l.rooms, l.duration)
 }
 
 func size(least, most int) parser[int] {

@@ -22,7 +22,8 @@ type Claims struct {
 	Subscribe []string
 	Publish   []string
 	Kinds     []string
-	Presence  bool // may see the subscribers of the rooms in Subscribe
+	Presence  bool     // may see the subscribers of the rooms in Subscribe
+	Delete    []string // the rooms that the client may delete, written as in Subscribe
 
 	Payload json.RawMessage // the whole signed payload
 }
@@ -37,16 +38,17 @@ type Grants struct {
 	Publish   []string `json:"publish,omitempty"`
 	Presence  bool     `json:"presence,omitempty"`
 	Kinds     []string `json:"kinds,omitempty"`
+	Delete    []string `json:"delete,omitempty"`
 }
 
 // check returns what is wrong with the grants, or "".
 func (g *Grants) check() string {
-	for _, list := range [][]string{g.Subscribe, g.Publish, g.Kinds} {
+	for _, list := range [][]string{g.Subscribe, g.Publish, g.Delete, g.Kinds} {
 		if len(list) > maxPatterns {
 			return "a list in the token's grants has more than 100 entries"
 		}
 	}
-	if slices.ContainsFunc(g.Subscribe, badPattern) || slices.ContainsFunc(g.Publish, badPattern) {
+	if slices.ContainsFunc(slices.Concat(g.Subscribe, g.Publish, g.Delete), badPattern) {
 		return "the token's grants have a pattern that no room name can match"
 	}
 	if slices.ContainsFunc(g.Kinds, badKind) {
@@ -81,6 +83,11 @@ func (c *Claims) MaySubscribe(kind, room string) bool {
 // MayPublish reports whether the client may publish to the room.
 func (c *Claims) MayPublish(kind, room string) bool {
 	return c.reaches(kind) && matches(c.Publish, room)
+}
+
+// MayDelete reports whether the client may delete the room.
+func (c *Claims) MayDelete(kind, room string) bool {
+	return c.Unlimited() || c.reaches(kind) && matches(c.Delete, room)
 }
 
 // MaySeeSubscribers reports whether the client may see who is subscribed to the room.

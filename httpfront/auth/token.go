@@ -130,7 +130,7 @@ func parsePayload(raw []byte) (*payload, error) {
 	grants := fields.Grants
 	p := &payload{issuer: fields.Issuer, Claims: Claims{
 		Subject: fields.Subject, Payload: raw,
-		Subscribe: grants.Subscribe, Publish: grants.Publish, Kinds: grants.Kinds, Presence: grants.Presence,
+		Subscribe: grants.Subscribe, Publish: grants.Publish, Kinds: grants.Kinds, Presence: grants.Presence, Delete: grants.Delete,
 	}}
 	var ok bool
 	if p.Expires, ok = date(fields.Expires); !ok {
@@ -177,6 +177,7 @@ var claimTypes = map[string]string{
 	"iss":              "a string",
 	"parlor.subscribe": `a list of strings such as ["lobby"]`,
 	"parlor.publish":   `a list of strings such as ["lobby"]`,
+	"parlor.delete":    `a list of strings such as ["lobby"]`,
 	"parlor.kinds":     `a list of strings such as ["room"]`,
 	"parlor.presence":  "true or false",
 }
