@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// StateItem is the key under which a store has the state of a stream. Rooms put a letter before the
-// keys of their code.
-const StateItem = "u" + stateKey
+// StateItem is the key under which a store has the state of a stream.
+const StateItem = ownItems + stateKey
 
 // Summary is what an operator needs to find the data of a stream in the stores of a cluster.
 type Summary struct {
@@ -32,5 +31,5 @@ func Summarize(room string, stored []byte) (Summary, bool) {
 
 // IsPart reports whether a room of the kind KindName has old data of a stream.
 func IsPart(room string) bool {
-	return strings.HasPrefix(room, "~~") && !strings.HasPrefix(room, directoryPrefix)
+	return streamOfPart(room) != "" && room != signingRoom && !strings.HasPrefix(room, directoryPrefix)
 }

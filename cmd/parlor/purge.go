@@ -16,9 +16,9 @@ data directories of all nodes, including the names of deleted rooms and streams.
 It deletes nothing itself, and the servers keep working. Without this command,
 they do the same within a day.
 
-It waits for backups that are running, and may rewrite all data. It fails if a
-node can't be reached or purged, and names that node. Earlier backups still have
-what was deleted.`
+It takes half a minute after a room or a stream was deleted, waits for backups
+that are running, and may rewrite all data. It fails if a node can't be reached
+or purged, and names that node. Earlier backups still have what was deleted.`
 
 func runPurge(ctx context.Context, args []string, p process) error {
 	fs := newAdminFlags("parlor purge", "[FLAGS]", purgeAbout)

@@ -57,6 +57,8 @@ type Node struct {
 	adminSrv    *httpfront.Admin // nil if --admin is off
 	closers     []func()
 
+	opened atomic.Pointer[actors.System] // rooms, for requests of other nodes, which may come earlier
+
 	tasks sync.WaitGroup // goroutines of run, without the servers and the program
 }
 

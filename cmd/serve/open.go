@@ -180,6 +180,7 @@ func (n *Node) openRooms(context.Context) error {
 	}
 	n.onClose(rooms.Close)
 	n.rooms = rooms
+	n.opened.Store(rooms)
 	return nil
 }
 
