@@ -196,7 +196,7 @@ func (s *state) askSource(ctx *actors.Context, o Offset, b forkRequest, w http.R
 // accept answers where a fork begins. It records the fork, unless the request has no id of one: see askSource.
 func (s *state) accept(ctx *actors.Context, o Offset, b forkRequest, w http.ResponseWriter) error {
 	if b.Fork != "" {
-		if err := ctx.Storage().Put(forkPrefix+b.Fork, nil); err != nil {
+		if err := ctx.Storage().Put(forkPrefix+b.Fork, []byte(o.String())); err != nil {
 			return err
 		}
 	}

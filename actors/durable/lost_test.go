@@ -287,3 +287,50 @@ func TestSourceThatLostItsFork(t *testing.T) {
 		}
 	})
 }
+
+// TestDeletedSource checks that a deleted stream keeps only what its forks read, also in its parts and
+// when a fork is between them.
+func TestDeletedSource(t *testing.T) {
+	t.Parallel()
+	withMachine(t, func(t *testing.T, m *machine) {
+		stored := func(text string) (n int) {
+			for _, s := range m.copyDisk() {
+				s.Storage.Ascend("udata/", func(it persistence.Item) bool {
+					n += strings.Count(string(it.Value), text)
+					return true
+				})
+			}
+			return n
+		}
+		m.create("s")
+		first := m.add("s", "<1>", 50)
+		m.start(m.copyDisk())
+		second := m.add("s", "<2>", 100)
+		m.add("s", "<3>", 100)
+		m.fork("middle", "s", second)
+		m.add("middle", "<4>", 100)
+		m.fork("short", "middle", first)
+		m.fork("empty", "s", durable.Start)
+		early := m.copyDisk()
+
+		m.want(http.StatusNoContent, "DELETE", "s", nil)
+		if two, three := stored("<2>"), stored("<3>"); two != 100 || three != 0 {
+			t.Errorf("%d appends before the fork and %d after it are stored", two, three)
+		}
+		m.has("middle", strings.Repeat("<1>", 50)+strings.Repeat("<2>", 100)+strings.Repeat("<4>", 100))
+		m.want(http.StatusNoContent, "DELETE", "middle", nil)
+		if n := stored("<2>") + stored("<4>"); n != 0 {
+			t.Errorf("%d appends are stored that no fork reads", n)
+		}
+		m.has("short", strings.Repeat("<1>", 50))
+
+		m.restore(m.copyDisk().with(early, "s", "middle"), &durable.Restore{}, `stream "middle" is left out`, `stream "s" is left out`)
+		m.has("short", strings.Repeat("<1>", 50))
+		m.want(http.StatusNoContent, "DELETE", "short", nil)
+		m.want(http.StatusNoContent, "DELETE", "empty", nil)
+		if n := stored("<"); n != 0 {
+			t.Errorf("%d appends are stored after the last fork was deleted", n)
+		}
+		m.create("s")
+	})
+}

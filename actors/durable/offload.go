@@ -197,12 +197,14 @@ func piecesFrom(ctx *actors.Context, from, size int64) (bodies [][]byte, to int6
 // moved removes the data that other rooms have, as far as nothing before it is still being moved.
 func (b *stream) moved(ctx *actors.Context, m *moves) error {
 	s, err := load(ctx)
-	if err != nil || s == nil || s.ID != m.stream || b.moves != m { // it was deleted, or this is done again
+	if err != nil || s == nil || s.Deleted || s.ID != m.stream || b.moves != m { // it was deleted, or this is done again
 		return err
 	}
 	for p, ok := m.done[s.Begin]; ok; p, ok = m.done[s.Begin] {
 		p.Moved = time.Now().UnixMilli()
-		if err := errors.Join(p.save(ctx), removeBefore(ctx, dataPrefix, dataKey(p.To)), removeBefore(ctx, eraPrefix, eraKey(p.To))); err != nil {
+		if err := errors.Join(p.save(ctx),
+			removeKeys(ctx, actors.ListOptions{Prefix: dataPrefix, End: dataKey(p.To)}),
+			removeKeys(ctx, actors.ListOptions{Prefix: eraPrefix, End: eraKey(p.To)})); err != nil {
 			return err
 		}
 		delete(m.done, s.Begin)
@@ -214,23 +216,6 @@ func (b *stream) moved(ctx *actors.Context, m *moves) error {
 		return err
 	}
 	return b.offload(ctx, s)
-}
-
-// removeBefore removes the keys with a prefix that come before another one.
-func removeBefore(ctx *actors.Context, prefix, end string) error {
-	for {
-		items, err := ctx.Storage().List(actors.ListOptions{Prefix: prefix, End: end, Limit: actors.MaxStorageBatch})
-		if err != nil || len(items) == 0 {
-			return err
-		}
-		keys := make([]string, len(items))
-		for i, it := range items {
-			keys[i] = it.Key
-		}
-		if _, err := ctx.Storage().Delete(keys...); err != nil {
-			return err
-		}
-	}
 }
 
 // storePart stores data of another stream.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,7 @@ const (
 	releasePath   = "/release"
 )
 
-// remove deletes the stream. If there are forks, their readers still need the data, and only
+// remove deletes the stream. If there are forks, their readers still need some of the data, and only
 // clients can't use the stream any more.
 func remove(ctx *actors.Context, s *state) error {
 	forks, err := hasKeys(ctx, forkPrefix)
@@ -30,7 +31,7 @@ func remove(ctx *actors.Context, s *state) error {
 	}
 	if forks {
 		s.Deleted = true
-		err = s.save(ctx)
+		err = errors.Join(s.trim(ctx), removeKeys(ctx, actors.ListOptions{Prefix: producerPrefix}))
 	} else {
 		err = s.erase(ctx)
 	}
@@ -61,6 +62,9 @@ func (s *state) erase(ctx *actors.Context) error {
 		rooms = append(rooms, p.value.Room)
 	}
 	rooms = append(rooms, s.movingRooms()...)
+	if s.Source != nil && !slices.Contains(rooms, s.Source.Room) { // a fork at the beginning has no part there
+		rooms = append(rooms, s.Source.Room)
+	}
 	alarms := storage.Scheduled()
 	// Followers may want the next stream at this path, too. The rest is for other rooms.
 	if err := deleteAllExcept(ctx, followerPrefix, askedPrefix, releasePrefix); err != nil {
@@ -126,12 +130,15 @@ func dropFork(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Requ
 	if s == nil {
 		return nil
 	}
-	if _, err := ctx.Storage().Delete(forkPrefix + r.URL.Query().Get("fork")); err != nil {
+	if err := releaseFor(ctx, r.URL.Query().Get("fork")); err != nil {
 		return err
 	}
 	forks, err := hasKeys(ctx, forkPrefix)
-	if err != nil || forks || !s.Deleted {
+	if err != nil || !s.Deleted {
 		return err
+	}
+	if forks {
+		return s.trim(ctx)
 	}
 	return s.erase(ctx)
 }

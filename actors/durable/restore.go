@@ -3,6 +3,7 @@ package durable
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -124,7 +125,7 @@ func (r *Restore) Check(ctx context.Context) ([]Finding, error) {
 	}
 	// Sources come before their forks, because what becomes of them decides about these.
 	slices.SortStableFunc(linked, func(a, b string) int { return cmp.Compare(r.outlines[a].Made, r.outlines[b].Made) })
-	for _, step := range []func(name string) error{r.settleParts, r.settleSource, r.reportHoles} {
+	for _, step := range []func(name string) error{r.settleDeleted, r.settleParts, r.settleSource, r.reportHoles} {
 		for _, name := range linked {
 			if o := r.outlines[name]; o != nil && !o.isPart() {
 				if err := errors.Join(ctx.Err(), step(name)); err != nil {
@@ -176,30 +177,44 @@ func (r *Restore) survey(ctx context.Context, list *listings) (linked []string, 
 	return linked, err
 }
 
-// has reports whether the room of a part of a stream has that part.
+// has reports whether the room of a part of a stream has that part, or what is not erased of it.
 func (r *Restore) has(s *state, p part) bool {
 	o := r.outlines[p.Room]
-	return o != nil && slices.Contains(o.forks, s.ID) && (!o.isPart() || o.complete && o.covers(p))
+	if o == nil || !slices.Contains(o.forks, s.ID) {
+		return false
+	}
+	return !o.isPart() || o.complete && (o.covers(p) || o.Trimmed)
 }
 
-// lacksParts reports whether a part is missing that the stream has made itself, and whether one was erased.
-func (r *Restore) lacksParts(o *outline) (lacks, erased bool) {
-	for _, p := range o.parts {
-		if streamOfPart(p.Room) != "" && !r.has(o.state, p) {
-			lacks, erased = true, erased || r.emptied[p.Room]
-		}
+// erased reports whether the room of a part has given up data before a position. It does so only after
+// all streams that read the data were deleted.
+func (r *Restore) erased(p part, before int64) bool {
+	o := r.outlines[p.Room]
+	return r.emptied[p.Room] || o != nil && o.Trimmed && o.Tail < before
+}
+
+// lacksParts reports whether a part is missing that the stream has made itself.
+func (r *Restore) lacksParts(o *outline) bool {
+	return slices.ContainsFunc(o.parts, func(p part) bool { return streamOfPart(p.Room) != "" && !r.has(o.state, p) })
+}
+
+// settleDeleted deletes a stream whose data was erased after its backup. Its forks may still need it.
+func (r *Restore) settleDeleted(name string) error {
+	o := r.outlines[name]
+	if o.Deleted || !slices.ContainsFunc(r.holes(nil, o, o.tailOffset(), 0), func(h hole) bool { return h.erased }) {
+		return nil
 	}
-	return lacks, erased
+	r.report(name, o.state, false, "is left out, because it was deleted after one of the backups")
+	o.Deleted = true
+	value, err := json.Marshal(o.state)
+	return errors.Join(err, r.change(name, persistence.Change{Puts: []persistence.Item{{Key: ownItems + stateKey, Value: value}}}))
 }
 
 // settleParts replaces a stream that lacks parts, if there is a whole state of it.
 func (r *Restore) settleParts(name string) error {
 	o := r.outlines[name]
-	switch lacks, erased := r.lacksParts(o); {
-	case !lacks:
+	if !r.lacksParts(o) || slices.ContainsFunc(o.parts, func(p part) bool { return r.erased(p, p.To) }) {
 		return nil
-	case erased:
-		return r.leaveOut(name, "is left out, because it was deleted after one of the backups")
 	}
 	states := r.earlier[o.ID]
 	slices.SortFunc(states, func(a, b earlierState) int { return cmp.Compare(b.tail, a.tail) })
@@ -209,7 +224,7 @@ func (r *Restore) settleParts(name string) error {
 			return err
 		}
 		old := outlineOf(storage)
-		if lacks, _ := r.lacksParts(old); !lacks {
+		if !r.lacksParts(old) {
 			r.report(name, old.state, false, "is set back from %d to %d bytes, as an earlier one of the backups has it", o.Tail, old.Tail)
 			r.outlines[name] = old
 			return r.Draft.Change(roomNamed(name), replacement(storage, e.alarm))
@@ -246,20 +261,17 @@ func (r *Restore) settleSource(name string) error {
 func (r *Restore) leaveOutIfOptional(name string) error {
 	o := r.outlines[name]
 	if !r.Began.IsZero() && (max(o.Born, o.Made) > r.Began.UnixMicro() || int(r.repeats[r.hash(o.ID)])+1 < r.Replicas) {
-		return r.leaveOut(name, "is left out, because it was created or deleted between the backups, and they have only some of it")
+		r.report(name, o.state, false, "is left out, because it was created or deleted between the backups, and they have only some of it")
+		return r.erase(name)
 	}
 	return nil
 }
 
-func (r *Restore) leaveOut(name, text string) error {
-	r.report(name, r.outlines[name].state, false, "%s", text)
-	return r.erase(name)
-}
-
 // hole is data that a stream lacks.
 type hole struct {
-	from int64
-	to   Offset
+	from   int64
+	to     Offset
+	erased bool // on purpose
 }
 
 // holes appends the holes that the stream of a room has before an offset. Depth counts its sources.
@@ -272,12 +284,14 @@ func (r *Restore) holes(all []hole, o *outline, before Offset, depth int) []hole
 		switch last := len(all) - 1; {
 		case p.from >= before.At:
 			return all
+		case r.erased(p, end.At):
+			all = append(all, hole{p.from, end, true})
 		case r.has(o.state, p) && depth <= len(r.outlines):
 			all = r.holes(all, r.outlines[p.Room], end, depth+1)
 		case last >= 0 && all[last].to.At == p.from:
 			all[last].to = end
 		default:
-			all = append(all, hole{p.from, end})
+			all = append(all, hole{p.from, end, false})
 		}
 	}
 	return all

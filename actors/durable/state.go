@@ -44,6 +44,7 @@ type state struct {
 	Expires   string        `json:"expires,omitempty"`
 	Used      int64         `json:"used,omitempty"`    // when the stream was used last, in Unix milliseconds, if it has a TTL
 	Deleted   bool          `json:"deleted,omitempty"` // only forks still read it
+	Trimmed   bool          `json:"trimmed,omitempty"` // the end is removed, because no fork reads it
 	Source    *source       `json:"source,omitempty"`  // of a fork
 	Notified  int64         `json:"told,omitempty"`    // when its followers were last notified, in Unix milliseconds; 0 if there are none
 }

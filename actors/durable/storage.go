@@ -52,3 +52,20 @@ func deleteAllExcept(ctx *actors.Context, prefixes ...string) error {
 	}
 	return nil
 }
+
+// removeKeys removes all values that List would return.
+func removeKeys(ctx *actors.Context, which actors.ListOptions) error {
+	for which.Limit = actors.MaxStorageBatch; ; {
+		items, err := ctx.Storage().List(which)
+		if err != nil || len(items) == 0 {
+			return err
+		}
+		keys := make([]string, len(items))
+		for i, it := range items {
+			keys[i] = it.Key
+		}
+		if _, err := ctx.Storage().Delete(keys...); err != nil {
+			return err
+		}
+	}
+}
