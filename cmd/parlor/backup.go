@@ -147,9 +147,9 @@ func reportCoverage(copies []copied, figures string, p process) error {
 	c := backups.Cover(headers)
 	missing := printable(strings.Join(c.Missing, ", "))
 	switch {
-	case c.Needed > 0 && (len(copies) > 1 || len(headers[0].Cluster.Awaited) > 0):
+	case c.Lacking && (len(copies) > 1 || len(headers[0].Cluster.Awaited) > 0):
 		return fmt.Errorf("the backup is not complete: some rooms are only on %s", missing)
-	case c.Needed > 0:
+	case c.Lacking:
 		fmt.Fprintf(p.stderr, "This node's part of the backup is written: %s. A restore also needs the backups of %s.\n", figures, missing)
 	case !c.Newest:
 		fmt.Fprintf(p.stderr, "The backup has all rooms: %s. Their newest changes may be only on %s.\n", figures, missing)

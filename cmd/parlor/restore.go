@@ -58,7 +58,7 @@ func runRestore(ctx context.Context, args []string, p process) error {
 	} else if err != nil {
 		return err
 	}
-	streams := &durable.Restore{Draft: draft, Lacking: cover.Needed > 0}
+	streams := &durable.Restore{Draft: draft, Lacking: cover.Lacking}
 	if !*partial && len(sources) > 1 { // otherwise the operator wants all that is left
 		streams.Began, streams.Replicas, draft.OnChoice = cover.Began, cover.Copies, streams.Choice
 	}
@@ -124,10 +124,10 @@ func checkSources(sources []source, partial bool) (c backups.Coverage, note stri
 	}
 	c = backups.Cover(headers)
 	switch lacking := printable(strings.Join(c.Missing, ", ")); {
-	case c.Needed > 0 && !partial:
-		err = cli.Usagef("some rooms were only on %s, and are missing in these backups: add a backup of %d of these nodes, or use --partial to restore the other rooms",
-			lacking, c.Needed)
-	case c.Needed > 0:
+	case c.Lacking && !partial:
+		err = cli.Usagef("some rooms were only on %s, and are missing in these backups: add the backups of these nodes, or use --partial to restore the other rooms",
+			lacking)
+	case c.Lacking:
 		note = "Rooms that were only on " + lacking + " are missing.\n"
 	case !c.Newest:
 		note = "Messages from the moments before the backup may be missing, because there is no backup of\n" + lacking + ".\n"

@@ -38,12 +38,13 @@ type Store struct {
 // Cluster describes the cluster that the node belonged to.
 type Cluster struct {
 	ID       string   `json:"id"`
-	Replicas int      `json:"replicas"` // number of replicas of each room
+	Replicas int      `json:"replicas"` // number of replicas that each room has at least
 	Holders  []string `json:"holders"`  // nodes that hold rooms
 
-	Earlier [][]string `json:"earlier,omitempty"` // the holders of earlier rings, from which rooms are still moving
-	Awaited []string   `json:"awaited,omitempty"` // absent nodes that may have the only replicas of some rooms
-	Copying bool       `json:"copying,omitempty"` // the node did not have its rooms yet
+	Zones   map[string]string `json:"zones,omitempty"`   // of the holders, if the replicas of each room are in different ones
+	Earlier [][]string        `json:"earlier,omitempty"` // the holders of earlier rings, from which rooms are still moving
+	Awaited []string          `json:"awaited,omitempty"` // absent nodes that may have the only replicas of some rooms
+	Copying bool              `json:"copying,omitempty"` // the node did not have its rooms yet
 }
 
 // Damage says what a backup lacks. Each of its rooms that is not named here is whole, unless a remark says

@@ -3,6 +3,7 @@ package backups
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster"
@@ -38,18 +39,49 @@ func Describe(v *cluster.View) *backup.Cluster {
 	if v == nil {
 		return nil
 	}
-	c := &backup.Cluster{ID: v.Cluster, Replicas: v.Replicas, Holders: v.Holders()}
+	c := &backup.Cluster{ID: v.Cluster, Replicas: v.Replicas, Holders: v.Holders(), Awaited: v.Awaited()}
 	for i := range len(v.Rings) - 1 {
-		older := (&cluster.View{Rings: v.Rings[:i+1]}).Holders()
-		c.Earlier = append(c.Earlier, older)
+		c.Earlier = append(c.Earlier, (&cluster.View{Rings: v.Rings[:i+1]}).Holders())
+	}
+	// While a node is away, its rooms have one replica less, and a zone may have two replicas of a room.
+	apart, zones := len(v.Rings) == 1, make(map[string]string)
+	var buf [cluster.MaxReplicas]*cluster.Member
+	for i := range sampled {
+		set := v.Ring().ReplicaSet(buf[:0], "sample", strconv.Itoa(i), v.Replicas)
+		if len(set) < min(c.Replicas, len(c.Holders)) {
+			c.Replicas = max(len(set), 1)
+		}
+		for j, m := range set {
+			zones[m.Name] = m.Zone
+			apart = apart && m.Zone != "" && !slices.ContainsFunc(set[:j], func(o *cluster.Member) bool { return o.Zone == m.Zone })
+		}
+	}
+	if apart {
+		c.Zones = zones
 	}
 	return c
+}
+
+// sampled is the number of room names from which Describe learns how replicas are placed.
+const sampled = 20_000
+
+// replicasOn returns how many replicas of one room can be on these nodes.
+func replicasOn(nodes []string, zones map[string]string) int {
+	places := make(map[[2]string]bool)
+	for _, name := range nodes {
+		if zone := zones[name]; zone != "" {
+			places[[2]string{zone}] = true
+		} else {
+			places[[2]string{"", name}] = true
+		}
+	}
+	return len(places)
 }
 
 // Coverage says how much of a cluster is in some backups.
 type Coverage struct {
 	Missing []string  // nodes that have rooms and no backup, sorted
-	Needed  int       // of how many of them a backup is needed so that every room is in one; 0 if it is
+	Lacking bool      // some rooms may be only on these
 	Newest  bool      // all that was accepted before Began is in the backups
 	Began   time.Time // when the first backup began
 	Copies  int       // in how many of the backups each room is, or 0 if that is unknown
@@ -80,15 +112,13 @@ func Cover(headers []backup.Header) Coverage {
 	steady := true
 	for _, h := range headers {
 		for _, holders := range append(slices.Clone(h.Cluster.Earlier), h.Cluster.Holders) {
-			missing, replicas := len(lacking(holders)), min(h.Cluster.Replicas, len(holders))
-			if missing > 0 {
-				c.Needed = max(c.Needed, missing-replicas+1)
-			}
+			missing, replicas := replicasOn(lacking(holders), h.Cluster.Zones), min(h.Cluster.Replicas, len(holders))
+			c.Lacking = c.Lacking || missing > 0 && missing >= replicas
 			c.Newest = c.Newest && missing <= replicas/2 // most replicas have every message, so one of them is in a backup
 			steady = steady && slices.Equal(holders, first.Holders) && h.Cluster.Replicas == first.Replicas
 		}
-		if awaited := len(lacking(h.Cluster.Awaited)); awaited > 0 {
-			c.Needed, c.Newest = max(c.Needed, awaited), false
+		if len(lacking(h.Cluster.Awaited)) > 0 {
+			c.Lacking, c.Newest = true, false
 		}
 	}
 	slices.Sort(c.Missing)

@@ -58,25 +58,27 @@ func TestCover(t *testing.T) {
 	five, three := backup.Cluster{Holders: strings.Split("abcde", "")}, backup.Cluster{Holders: strings.Split("abc", "")}
 	for name, tc := range map[string]struct {
 		headers []backup.Header
-		want    string // missing, needed, newest, copies
+		want    string // missing, lacking, newest, copies
 	}{
-		"a single server": {[]backup.Header{{Node: "a"}}, "[] 0 true 0"},
-		"all":             {of("abcde", five), "[] 0 true 3"},
-		"all but one":     {of("abcd", five), "[e] 0 true 0"},
-		"all but two":     {of("abc", five), "[d e] 0 false 0"},
-		"too few":         {of("a", five), "[b c d e] 2 false 0"},
-		"one of three":    {of("a", three), "[b c] 0 false 0"},
+		"a single server": {[]backup.Header{{Node: "a"}}, "[] false true 0"},
+		"all":             {of("abcde", five), "[] false true 3"},
+		"all but one":     {of("abcd", five), "[e] false true 0"},
+		"all but two":     {of("abc", five), "[d e] false false 0"},
+		"too few":         {of("a", five), "[b c d e] true false 0"},
+		"one of three":    {of("a", three), "[b c] false false 0"},
 		"a node that copies": {
-			of("a", backup.Cluster{Holders: three.Holders, Copying: true}), "[a b c] 1 false 0"},
+			of("a", backup.Cluster{Holders: three.Holders, Copying: true}), "[a b c] true false 0"},
 		"the cluster grew between the backups": {
-			append(of("a", three), of("b", five)...), "[c d e] 1 false 0"},
+			append(of("a", three), of("b", five)...), "[c d e] true false 0"},
 		"rooms still move from nodes that are gone": {
-			of("ab", backup.Cluster{Holders: []string{"a", "b"}, Earlier: [][]string{five.Holders}}), "[c d e] 1 false 0"},
+			of("ab", backup.Cluster{Holders: []string{"a", "b"}, Earlier: [][]string{five.Holders}}), "[c d e] true false 0"},
+		"all but one zone": {
+			of("de", backup.Cluster{Holders: five.Holders, Zones: map[string]string{"a": "1", "b": "1", "c": "1", "d": "2", "e": "3"}}), "[a b c] false true 0"},
 		"rooms wait for absent nodes": {
-			of("abc", backup.Cluster{Holders: three.Holders, Awaited: []string{"x", "y"}}), "[x y] 2 false 0"},
+			of("abc", backup.Cluster{Holders: three.Holders, Awaited: []string{"x", "y"}}), "[x y] true false 0"},
 	} {
 		c := backups.Cover(tc.headers)
-		if got := fmt.Sprint(c.Missing, c.Needed, c.Newest, c.Copies); got != tc.want {
+		if got := fmt.Sprint(c.Missing, c.Lacking, c.Newest, c.Copies); got != tc.want {
 			t.Errorf("%s: got %s, want %s", name, got, tc.want)
 		}
 	}
