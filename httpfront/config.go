@@ -120,6 +120,7 @@ type Config struct {
 
 	// Backup writes a backup of the node's rooms for GET /backup of the admin address; nil
 	// if there is none. Only one call runs at a time. It has to return soon after ctx ends.
+	// See also BackupSpan and RefuseBackup.
 	Backup func(ctx context.Context, w io.Writer) error
 
 	// Storage answers GET /usage and POST /purge of the admin address; nil leaves them out.

@@ -21,7 +21,6 @@ import (
 	"github.com/parlor-sse/parlor/cmd/serve/cli"
 	"github.com/parlor-sse/parlor/httpfront"
 	"github.com/parlor-sse/parlor/persistence"
-	"github.com/parlor-sse/parlor/persistence/backup"
 	"github.com/parlor-sse/parlor/persistence/metricset"
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
@@ -132,15 +131,4 @@ func expiry(use string, end func() time.Time) *metricset.Set {
 	set := metricset.NewLabelled("certificate", prometheus.Labels{"use": use})
 	set.Gauge("expiry_timestamp_seconds", "Unix time at which a certificate expires.", func() float64 { return float64(end().Unix()) })
 	return set
-}
-
-// writeBackup writes a backup of all rooms of which this node has a replica.
-func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
-	h := backup.NewHeader(n.httpConfig.Version, n.cfg.node)
-	if n.cluster != nil {
-		if v := n.cluster.View(); v != nil {
-			h.Cluster = &backup.Cluster{ID: v.Cluster, Replicas: v.Replicas, Holders: v.Holders()}
-		}
-	}
-	return n.store.WriteBackup(ctx, w, h)
 }

@@ -160,7 +160,7 @@ func (n *Node) configureHTTP() httpfront.Config {
 	cfg.MaxStreamsPerIP, cfg.MaxConnections = n.cfg.streamsPerIP, n.cfg.maxConnections
 	n.cfg.access.apply(&cfg)
 	cfg.DefaultKind, cfg.Guard = n.program.DefaultKind, n.memory.guard
-	cfg.Kafka, cfg.Backup = n.kafkaStatus, n.writeBackup
+	cfg.Kafka, cfg.Backup = n.kafkaStatus, n.backUp
 	if n.cluster != nil {
 		cfg.Absent = n.cluster
 	}
