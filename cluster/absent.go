@@ -184,7 +184,7 @@ func (c *Cluster) logAbsent(ctx context.Context) {
 type absentCollector struct{ c *Cluster }
 
 var absentDesc = prometheus.NewDesc("parlor_cluster_node_absent",
-	"1 for each node that the cluster misses. Its state is stopped, failed, or awaited if rooms wait for it.", []string{"peer", "state"}, nil)
+	"1 for each node that the cluster misses, whose state is stopped, failed, or awaited if rooms wait for it. 0 for those that are present.", []string{"peer", "state"}, nil)
 
 func (absentCollector) Describe(ch chan<- *prometheus.Desc) { ch <- absentDesc }
 
@@ -194,7 +194,7 @@ func (a absentCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	states := map[string]string{}
 	for _, m := range a.c.Members() {
-		if !m.Here { // the ring can't change without a majority, or without any holder
+		if states[m.Name] = "present"; !m.Here { // the ring can't change without a majority, or without any holder
 			states[m.Name] = AbsentNode{Awaited: !a.c.Quorate() || !a.c.hasLiveHolder()}.State()
 		}
 	}
@@ -202,7 +202,11 @@ func (a absentCollector) Collect(ch chan<- prometheus.Metric) {
 		states[n.Name] = n.State()
 	}
 	for name, state := range states {
-		ch <- prometheus.MustNewConstMetric(absentDesc, prometheus.GaugeValue, 1, name, state)
+		value := 1.0
+		if state == "present" {
+			value = 0
+		}
+		ch <- prometheus.MustNewConstMetric(absentDesc, prometheus.GaugeValue, value, name, state)
 	}
 }
 

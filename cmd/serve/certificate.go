@@ -52,9 +52,6 @@ func (c *webCertificate) config() *tls.Config {
 	}
 }
 
-// left returns how long the certificate is still valid. It is negative after the end.
-func (c *webCertificate) left() time.Duration { return time.Until(c.current.Load().Leaf.NotAfter) }
-
 // renewal returns how long before its end the certificate should have been renewed. Tools renew it
 // when a third of its time is left.
 func (c *webCertificate) renewal() time.Duration {

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/gossip"
@@ -51,9 +52,8 @@ func (n *Node) refreshKeys() {
 	}
 	if id := n.cfg.identity; id != nil {
 		warn(id.Refresh(), "can't use the new cluster certificate, so the old one stays in use")
-		if left := time.Until(id.NotAfter()); left < expirySoon && oncePerDay(left) {
-			n.log.Warn("the cluster certificate expires soon", "left", left.Round(time.Minute))
-		}
+		logExpiry(n.log, time.Now(), id.NotAfter(), expirySoon, "the cluster certificate",
+			"nodes can't connect to each other without it; write a new one to the same files, see parlor cert")
 	}
 	if n.cfg.gossipKeyFile != "" {
 		keys, err := gossip.ReadKeys(n.cfg.gossipKeyFile)
@@ -74,11 +74,18 @@ func (n *Node) refreshKeys() {
 	}
 	if c := n.cfg.certificate; c != nil {
 		warn(c.refresh(), "can't use the new certificate in --tls-cert, so the old one stays in use")
-		if left := c.left(); left < c.renewal() && oncePerDay(left) {
-			n.log.Warn("the certificate in --tls-cert expires soon: renew it", "left", left.Round(time.Minute))
-		}
+		logExpiry(n.log, time.Now(), c.current.Load().Leaf.NotAfter, c.renewal(), "the certificate in --tls-cert",
+			"clients refuse to connect without it; write a new one to the same files")
 	}
 }
 
-// oncePerDay reports true once a day, when a whole number of days is left.
-func oncePerDay(left time.Duration) bool { return left%(24*time.Hour) < refreshInterval }
+// logExpiry warns once a day about a certificate that ends soon, and logs an error once an hour after
+// its end. It is called once in each refreshInterval.
+func logExpiry(log *slog.Logger, now, end time.Time, soon time.Duration, which, remedy string) {
+	switch left := end.Sub(now); {
+	case left <= 0 && -left%time.Hour < refreshInterval:
+		log.Error(which+" has expired", "at", end.UTC().Format(time.RFC3339), "remedy", remedy)
+	case left > 0 && left < soon && left%(24*time.Hour) < refreshInterval:
+		log.Warn(which+" expires soon", "left", left.Round(time.Minute), "remedy", remedy)
+	}
+}

@@ -1,10 +1,12 @@
 package serve
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest/ports"
 	"github.com/parlor-sse/parlor/cluster/clustertest/wait"
@@ -34,5 +36,19 @@ func TestNoWarningWithoutGossipKeys(t *testing.T) {
 	r.node.refreshKeys()
 	if log := r.stop().stderr; strings.Contains(log, "can't use the new") {
 		t.Errorf("the log has a warning about keys, want none:\n%s", log)
+	}
+}
+
+// TestExpiryIsLogged follows a certificate from three days before its end until two hours after it.
+func TestExpiryIsLogged(t *testing.T) {
+	var out strings.Builder
+	log, end := slog.New(slog.NewTextHandler(&out, nil)), time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	for now := end.Add(-72*time.Hour + time.Second); now.Before(end.Add(2 * time.Hour)); now = now.Add(refreshInterval) {
+		logExpiry(log, now, end, 36*time.Hour, "it", "renew it")
+	}
+	soon := strings.Count(out.String(), `level=WARN msg="it expires soon"`)
+	expired := strings.Count(out.String(), `level=ERROR msg="it has expired" at=2030-01-02T03:04:05Z`)
+	if soon != 2 || expired != 2 || strings.Count(out.String(), "\n") != 4 {
+		t.Errorf("got %d warnings and %d errors, want two of each:\n%s", soon, expired, &out)
 	}
 }

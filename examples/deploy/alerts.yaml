@@ -34,6 +34,37 @@ groups:
             (UDP and TCP) and the two ports after it (TCP). If most nodes are lost, see "Problems that you have to solve"
             in cluster/README.md.
 
+      - alert: ParlorRoomsWait
+        expr: >-
+          max by (job, peer) (parlor_cluster_node_absent{state="awaited"})
+          * on (job) group_left max by (job) (parlor_cluster_rooms_waiting)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Rooms wait for node {{ $labels.peer }}. In all, {{ $value }} rooms are known to wait for absent nodes."
+          action: >-
+            Start the absent nodes, and nothing is lost. The rooms wait however long it takes. If the disks are lost,
+            "parlor members give-up" says what that costs, and with --yes lets the rooms continue.
+
+      - alert: ParlorNodeAbsent
+        expr: max by (job, peer) (parlor_cluster_node_absent{state="failed"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.peer }} has failed and has not returned. No room waits for it."
+          action: >-
+            Start it. If it will not return, remove it with "parlor members give-up".
+
+      - alert: ParlorRoomsNotCopied
+        expr: max by (job) (parlor_cluster_seats_vacant) > 0 or sum by (job) (increase(parlor_rooms_copies_refused_total[10m])) > 0
+        for: 30m                       # longer than --replace-after
+        labels: {severity: warning}
+        annotations:
+          summary: "Some rooms have had fewer replicas than they should for half an hour."
+          action: >-
+            "parlor members" shows which node is absent or still copies its rooms. If the log says that disk space is
+            short, start that node, add a node, or free some space.
+
       - alert: ParlorReplicasMissing
         expr: parlor_cluster_room_members < parlor_cluster_replicas
         for: 10m
@@ -42,7 +73,8 @@ groups:
           summary: "Rooms have fewer replicas than they should, because only {{ $value }} nodes store rooms."
           action: >-
             "parlor members" shows which node is missing or still copies its rooms. Start it, or start a new one.
-            If the cluster should stay so small, set --replicas to its number of nodes on all of them.
+            If the cluster should stay so small, give the missing nodes up, and set --replicas to the number of nodes
+            on all of them.
 
       - alert: ParlorHandoverStuck
         expr: parlor_cluster_rings_unretired > 1
@@ -135,13 +167,22 @@ groups:
             (LimitNOFILE), or add a node.
 
       - alert: ParlorCertificateExpires
-        expr: parlor_certificate_expiry_timestamp_seconds - time() < 10 * 86400
+        expr: parlor_certificate_expiry_timestamp_seconds - time() > 0 < 10 * 86400
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           action: >-
             Write a new certificate to the same files. The node uses it within a minute, without a restart.
             "parlor cert" makes certificates for the cluster.
+
+      - alert: ParlorCertificateExpired
+        expr: time() - parlor_certificate_expiry_timestamp_seconds >= 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expired {{ $value | humanizeDuration }} ago."
+          action: >-
+            New connections fail. Write a new certificate to the same files. The node uses it within a minute, without a
+            restart. "parlor cert" makes certificates for the cluster.
 
       - alert: ParlorVersionsDiffer
         expr: count by (job) (count by (job, version) (parlor_build_info)) > 1

@@ -11,6 +11,11 @@ tests:
       - {series: 'parlor_cluster_room_members{job="parlor", instance="n1"}', values: 3x2000}
       - {series: 'parlor_cluster_replicas{job="parlor", instance="n1"}', values: 3x2000}
       - {series: 'parlor_cluster_rings_unretired{job="parlor", instance="n1"}', values: 1x2000}
+      - {series: 'parlor_cluster_node_absent{job="parlor", instance="n1", peer="n1", state="present"}', values: 0x2000}
+      - {series: 'parlor_cluster_node_absent{job="parlor", instance="n1", peer="n4", state="stopped"}', values: 1x2000}
+      - {series: 'parlor_cluster_rooms_waiting{job="parlor", instance="n1"}', values: 0x2000}
+      - {series: 'parlor_cluster_seats_vacant{job="parlor", instance="n1"}', values: 1x10 0x1990}
+      - {series: 'parlor_rooms_copies_refused_total{job="parlor", instance="n1"}', values: 4x2000}
       - {series: 'parlor_remote_messages_relayed_total{job="parlor", instance="n1"}', values: 7x2000}
       - {series: 'parlor_store_disk_size_bytes{job="parlor", instance="n1"}', values: 100x2000}
       - {series: 'parlor_store_disk_free_bytes{job="parlor", instance="n1"}', values: 50x2000}
@@ -37,6 +42,12 @@ tests:
       - {series: 'parlor_cluster_room_members{job="parlor", instance="n1"}', values: 2x2000}
       - {series: 'parlor_cluster_replicas{job="parlor", instance="n1"}', values: 3x2000}
       - {series: 'parlor_cluster_rings_unretired{job="parlor", instance="n1"}', values: 2x2000}
+      - {series: 'parlor_cluster_node_absent{job="parlor", instance="n1", peer="n3", state="failed"}', values: 1x2000}
+      - {series: 'parlor_cluster_node_absent{job="parlor", instance="n1", peer="n4", state="awaited"}', values: 1x2000}
+      - {series: 'parlor_cluster_node_absent{job="parlor", instance="n1", peer="n5", state="awaited"}', values: 1x2000}
+      - {series: 'parlor_cluster_rooms_waiting{job="parlor", instance="n1"}', values: 26x2000}
+      - {series: 'parlor_cluster_seats_vacant{job="parlor", instance="n1"}', values: 1x2000}
+      - {series: 'parlor_certificate_expiry_timestamp_seconds{job="parlor", instance="n1", use="https"}', values: 600x2000}
       - {series: 'parlor_remote_messages_relayed_total{job="parlor", instance="n1"}', values: 0+7x2000}
       - {series: 'parlor_store_disk_size_bytes{job="parlor", instance="n1"}', values: 100x2000}
       - {series: 'parlor_store_disk_free_bytes{job="parlor", instance="n1"}', values: 9x2000}
@@ -59,6 +70,10 @@ tests:
           - {labels: '{alertname="ParlorNodeDown"}', value: 1}
           - {labels: '{alertname="ParlorNodeNotReady"}', value: 1}
           - {labels: '{alertname="ParlorNoQuorum"}', value: 1}
+          - {labels: '{alertname="ParlorRoomsWait"}', value: 2}
+          - {labels: '{alertname="ParlorNodeAbsent"}', value: 1}
+          - {labels: '{alertname="ParlorRoomsNotCopied"}', value: 1}
+          - {labels: '{alertname="ParlorCertificateExpired"}', value: 1}
           - {labels: '{alertname="ParlorReplicasMissing"}', value: 1}
           - {labels: '{alertname="ParlorHandoverStuck"}', value: 1}
           - {labels: '{alertname="ParlorLinkBroken"}', value: 1}

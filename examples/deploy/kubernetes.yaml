@@ -97,6 +97,8 @@ spec:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             # parlor-0, parlor-1, …: the name in the node's certificate.
             - {name: PARLOR_NODE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            # The replicas of a room lie in different zones. Without this label, the node has no zone (README.md).
+            - {name: PARLOR_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
             - {name: PARLOR_LISTEN, value: ":8080"}
             # Metrics and profiles, for which nobody needs a token: the policy above protects them.
             - {name: PARLOR_ADMIN, value: ":8081"}
