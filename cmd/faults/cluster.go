@@ -46,18 +46,29 @@ func (r *run) newNode(name, dir string) *node {
 	n := &node{
 		Name: name, Program: r.parlor, Public: r.address(host, 8080), Admin: r.address(host, 8081),
 		Data: filepath.Join(r.dir, dir), Log: filepath.Join(r.dir, dir+".log"),
-		Wrap:  func(args []string) []string { return r.net.Command(host, args) },
+		Wrap: func(args []string) []string {
+			if r.fault.needs.has(needsTables) {
+				args = append([]string{"env", littleMemory}, args...)
+			}
+			return r.net.Command(host, args)
+		},
 		Flags: []string{"serve", "--history", strconv.Itoa(r.history), "--drain", "2s"},
 	}
 	n.Client = nodes.Client{URL: "http://" + n.Public, HTTP: &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}}
 	if !r.net.Loopback() {
-		n.Flags = append(n.Flags, "--insecure") // all addresses are in private namespaces
+		n.Flags = append(n.Flags, "--insecure", "--insecure-admin") // all addresses are in private namespaces
 	}
 	if r.size > 1 {
 		n.Cluster = r.address(host, gossipPort)
 		n.Flags = append(n.Flags, "--expect", strconv.Itoa(r.size), "--replicas", strconv.Itoa(r.replicas))
 		for other := range r.size {
 			n.Flags = append(n.Flags, "--join", r.address(other, gossipPort))
+		}
+		if r.zones > 0 {
+			n.Flags = append(n.Flags, "--zone", r.zoneOf(host))
+		}
+		if r.fault.needs.has(needsShortTimers) {
+			n.Flags = append(n.Flags, shortTimers...)
 		}
 		if !r.plain {
 			n.Flags = append(n.Flags, nodes.KeyFlags(filepath.Join(r.dir, "keys"), name)...)

@@ -42,10 +42,12 @@ func (r *run) mountDisks(ctx context.Context) error {
 	tmpfs := func(dir string, size int) []string {
 		return []string{"mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d,mode=700", size), "tmpfs", dir}
 	}
-	switch r.fault.needs {
-	case needsSmallDisk:
+	switch needs := r.fault.needs; {
+	case needs.has(needsOwnDisks):
+		return nodes.All(r.nodes, func(n *node) error { return nodes.Run(ctx, []string{"mkdir", "-p", n.Data}, tmpfs(n.Data, roomyDisk)) })
+	case needs.has(needsSmallDisk):
 		return nodes.Run(ctx, []string{"mkdir", "-p", data}, tmpfs(data, smallDisk))
-	case needsFailingDisk:
+	case needs.has(needsFailingDisk):
 		return nodes.Run(ctx,
 			[]string{"mkdir", "-p", "-m", "700", data, backing},
 			tmpfs(backing, backingDisk),
@@ -60,8 +62,10 @@ func (r *run) mountDisks(ctx context.Context) error {
 
 // unmountDisks undoes mountDisks, so that the directory of the run can be removed.
 func (r *run) unmountDisks() {
-	if n := r.diskNode(); r.fault.needs == needsSmallDisk || r.fault.needs == needsFailingDisk {
-		_ = nodes.Run(context.Background(), []string{"umount", "--lazy", n.Data, backingDir(n)}) // one of them may not be mounted
+	for _, n := range r.nodes {
+		if r.fault.needs.has(needsOwnDisks) || n == r.diskNode() && r.fault.needs.has(needsSmallDisk|needsFailingDisk) {
+			_ = nodes.Run(context.Background(), []string{"umount", "--lazy", n.Data, backingDir(n)}) // one of them may not be mounted
+		}
 	}
 }
 
@@ -171,13 +175,21 @@ func flipBit(rng *rand.Rand, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	log, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
 	at, bit := rng.Int64N(size), rng.IntN(8)
-	log[at] ^= 1 << bit
-	return fmt.Sprintf("bit %d of byte %d of %d of %s", bit, at, size, filepath.Base(path)), os.WriteFile(path, log, 0o600)
+	return fmt.Sprintf("bit %d of byte %d of %d of %s", bit, at, size, filepath.Base(path)), flip(path, func(int64) int64 { return at }, bit)
+}
+
+// flip inverts a bit of a file. The function at gets the size of the file, and chooses the byte.
+func flip(path string, at func(size int64) int64, bit int) error {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if len(content) == 0 {
+		return fmt.Errorf("%s is empty", path)
+	}
+	content[at(int64(len(content)))] ^= 1 << bit
+	return os.WriteFile(path, content, 0o600)
 }
 
 func deleteData(_ *rand.Rand, dir string) (string, error) { return "", os.RemoveAll(dir) }

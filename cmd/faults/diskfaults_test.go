@@ -67,3 +67,20 @@ func TestDamage(t *testing.T) {
 		}
 	}
 }
+
+func TestFlipInTables(t *testing.T) {
+	dir, log, before := store(t)
+	if _, err := flipInTables(rand.New(rand.NewPCG(1, 0)), dir); err != nil {
+		t.Fatal(err)
+	}
+	table, _ := os.ReadFile(filepath.Join(dir, "000005.sst"))
+	if len(table) != len("table") || string(table) == "table" {
+		t.Errorf("the table is %q", table)
+	}
+	if after, _ := os.ReadFile(log); !bytes.Equal(after, before) {
+		t.Error("the log has changed")
+	}
+	if _, err := flipInTables(rand.New(rand.NewPCG(1, 0)), t.TempDir()); err == nil {
+		t.Error("damaged a table that is not there")
+	}
+}

@@ -19,26 +19,39 @@ type fault struct {
 	about    string
 }
 
-// need is what a fault needs besides nodes.
+// need is the set of what a fault needs besides nodes.
 type need int
 
+const needsNothing need = 0
+
 const (
-	needsNothing     need = iota
-	needsLinks            // links that can be cut
-	needsSmallDisk        // the last node has a disk that can be filled
-	needsFailingDisk      // the last node has a disk that can fail or hang
-	needsBroker           // the nodes copy their messages to a Kafka broker
+	needsLinks       need = 1 << iota // links that can be cut
+	needsSmallDisk                    // the last node has a disk that can be filled
+	needsFailingDisk                  // the last node has a disk that can fail or hang
+	needsOwnDisks                     // every node has a disk whose size can change
+	needsBroker                       // the nodes copy their messages to a Kafka broker
+	needsZones                        // the nodes are in at least three zones
+	needsShortTimers                  // the fault lasts longer than all timers of a node's absence
+	needsTables                       // the nodes have so little memory that they soon write tables
 )
+
+// has reports whether the set has any of these needs.
+func (n need) has(these need) bool { return n&these != 0 }
 
 // injector causes a fault, and returns when it has taken effect.
 type injector func(*run, context.Context) (effect, error)
 
 // effect describes what an injector did.
 type effect struct {
-	nodes    []string     // nodes whose clients may notice the fault
-	isolated []string     // nodes that can't reach any other node
-	note     string       // for the report
-	undo     func() error // nil if there is nothing to undo
+	nodes    []string // nodes whose clients may notice the fault
+	isolated []string // nodes that can't reach any other node
+	working  []string // rooms and durable streams that must go on while the fault lasts
+	note     string   // for the report
+
+	// The later steps of the fault. Each may be nil.
+	undo       func() error
+	healed     func() error // when the cluster is complete again, while clients still work
+	afterwards func() error // when all nodes are killed and their disks are read
 }
 
 // faults are all faults, in the order of the report.
@@ -69,6 +82,24 @@ var faults = []fault{
 		"no node reaches the port for rooms of a room's owner"},
 	{"loss-20", 3, needsLinks, 20 * time.Second, (*run).losePackets,
 		"every link between nodes drops 20 % of its packets"},
+	{"zone-away", 7, needsZones | needsShortTimers, 30 * time.Second, atZone((*run).killZone),
+		"kill -9 of one of three zones, for longer than every timer"},
+	{"zone-cut", 7, needsZones | needsShortTimers | needsLinks, 30 * time.Second, atZone((*run).cutZone),
+		"one of three zones is cut off, for longer than every timer"},
+	{"two-away", 5, needsShortTimers | needsLinks, 25 * time.Second, atOwner((*run).killTwoReplicas),
+		"kill -9 of two nodes that alone have some messages, for as long"},
+	{"delete-away", 3, needsShortTimers, 40 * time.Second, deleteWhile((*run).killNode),
+		"rooms and durable streams are deleted while a node is dead and replaced"},
+	{"delete-cut", 3, needsLinks, 25 * time.Second, deleteWhile((*run).isolate),
+		"rooms and durable streams are deleted while a node is cut off, but keeps its seat"},
+	{"restore", 1, needsNothing, 0, (*run).backUpAtOnce,
+		"one command backs up all nodes under load; later that is restored"},
+	{"restore-by-node", 1, needsNothing, 0, (*run).backUpInTurn,
+		"the same with one node after the other, while streams get new parts"},
+	{"damaged-table", 3, needsTables, 10 * time.Second, atOwner((*run).damageTables),
+		"a bit flips in each table of a node, and then much is written"},
+	{"disks-tight", 4, needsOwnDisks | needsTables | needsShortTimers, 30 * time.Second, atOwner((*run).stopBesideFullDisks),
+		"all disks are 85 % full and a node is stopped; then streams are deleted"},
 	{"disk-full", 3, needsSmallDisk, 15 * time.Second, (*run).fillDisk,
 		"the disk of one node has no space left"},
 	{"fsync-error", 3, needsFailingDisk, 2 * time.Second, (*run).failSync,
@@ -83,7 +114,7 @@ var faults = []fault{
 		"kill -9 of a node, whose data is then gone"},
 	{"duplicate-name", 3, needsNothing, 2 * time.Second, (*run).duplicateName,
 		"a node starts with the name of another one"},
-	{"join-leave", 3, needsNothing, 5 * time.Second, (*run).joinAndLeave,
+	{"join-leave", 3, needsShortTimers, 5 * time.Second, (*run).joinAndLeave,
 		"two nodes join under load, and leave again"},
 	{"rolling-restart", 1, needsNothing, 0, (*run).rollingRestart,
 		"one node after the other is stopped with SIGTERM and started again"},
@@ -96,8 +127,9 @@ var faults = []fault{
 }
 
 // neverShortened are the faults that take their whole time even with -short. An isolated node may
-// take 15 s to close its streams, and a node ends only after its disk has hung for 20 s.
-var neverShortened = []string{"owner-cut", "disk-hangs"}
+// take 15 s to close its streams, and a node ends only after its disk has hung for 20 s. In the
+// others, nodes need several seconds to notice the fault, and rooms must go on after that.
+var neverShortened = []string{"owner-cut", "disk-hangs", "zone-cut", "two-away", "delete-cut", "damaged-table", "disks-tight"}
 
 // ciFaults are tested for each change. Together they take a few minutes.
 var ciFaults = []string{"quiet", "kill-owner", "kill-all", "zombie", "owner-cut", "torn-wal", "empty-disk", "rolling-restart", "broker-away"}
@@ -107,11 +139,11 @@ func (f fault) missing(nodes int, n network.Network) string {
 	switch {
 	case nodes < f.nodes:
 		return fmt.Sprintf("needs %d nodes", f.nodes)
-	case f.needs == needsLinks && n.Loopback():
+	case f.needs.has(needsLinks) && n.Loopback():
 		return "needs network namespaces, ip and iptables to cut links"
-	case f.needs == needsSmallDisk && n.Loopback():
+	case f.needs.has(needsSmallDisk|needsOwnDisks) && n.Loopback():
 		return "needs namespaces to mount a small disk"
-	case f.needs == needsFailingDisk && (n.Loopback() || !network.Root()):
+	case f.needs.has(needsFailingDisk) && (n.Loopback() || !network.Root()):
 		return "needs namespaces and root to mount a disk that can fail"
 	}
 	return ""

@@ -83,16 +83,20 @@ func runAll(ctx context.Context, o options) (err error) {
 	}
 	var net network.Network
 	if o.network != networkLoopback && network.Inside() {
-		if net, err = network.NewNamespaces(o.size + extraNodes); err != nil {
+		most := 0
+		for _, f := range o.faults {
+			most = max(most, o.forFault(f).size)
+		}
+		if net, err = network.NewNamespaces(most + extraNodes); err != nil {
 			return fmt.Errorf("make the network: %w", err)
 		}
 	}
-	fmt.Fprintf(os.Stderr, "seed %d, %d nodes, %v\n", o.seed, o.size, net)
+	fmt.Fprintf(os.Stderr, "seed %d, %v\n", o.seed, net)
 	byFault := make([][]report.Row, len(o.faults))
 	for range o.runs {
 		for i, f := range o.faults {
 			if ctx.Err() == nil {
-				byFault[i] = append(byFault[i], runOne(ctx, o, f, net))
+				byFault[i] = append(byFault[i], runOne(ctx, o.forFault(f), f, net))
 			}
 		}
 		o.seed++

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,8 @@ type options struct {
 	faults      []fault
 	seed        uint64
 	runs        int // for each fault; the seed rises by one each time
-	size        int // number of nodes
+	size        int // number of nodes; 0 lets the fault choose
+	zones       int // 0 for none, unless the fault needs some
 	replicas    int
 	history     int // messages that a room keeps; 0 chooses by the seed
 	rooms       int
@@ -51,6 +53,18 @@ func (o options) divisor() int {
 	return 1
 }
 
+// usualSize is the number of nodes if neither the command line nor the fault asks for another one.
+const usualSize = 5
+
+// forFault returns the options with the number of nodes and of zones for a fault.
+func (o options) forFault(f fault) options {
+	o.size = cmp.Or(o.size, max(usualSize, f.nodes))
+	if f.needs.has(needsZones) {
+		o.zones = max(o.zones, faultZones)
+	}
+	return o
+}
+
 // parseOptions reads the command line. It writes the help to w.
 func parseOptions(args []string, w io.Writer) (options, error) {
 	var o options
@@ -63,7 +77,8 @@ func parseOptions(args []string, w io.Writer) (options, error) {
 	fs.StringVar(&list, "faults", "all", "`NAMES`, separated by commas, or all, or ci for a selection that takes a few minutes")
 	fs.Uint64Var(&o.seed, "seed", 0, "seed of the random choices; 0 picks one, which is printed")
 	fs.IntVar(&o.runs, "runs", 1, "how often each fault is run, with rising seeds")
-	fs.IntVar(&o.size, "nodes", 5, "nodes of the cluster; 1 is a node without a cluster")
+	fs.IntVar(&o.size, "nodes", 0, "nodes of the cluster; 1 is a node without a cluster; 0 is five, or as many as the fault needs")
+	fs.IntVar(&o.zones, "zones", 0, "zones among which the nodes are divided; 0 is none, or three if the fault needs zones")
 	fs.IntVar(&o.replicas, "replicas", 3, "replicas of each room")
 	fs.IntVar(&o.history, "history", 0, "messages that rooms keep; 0 lets the seed choose 10 or 200")
 	fs.IntVar(&o.rooms, "rooms", 20, "rooms")
@@ -106,7 +121,8 @@ func (o options) validate() error {
 		}
 	}
 	between("runs", float64(o.runs), 1, 10_000)
-	between("nodes", float64(o.size), 1, 50)
+	between("nodes", float64(o.size), 0, 50)
+	between("zones", float64(o.zones), 0, 50)
 	between("replicas", float64(o.replicas), 1, 7)
 	between("history", float64(o.history), 0, 1000)
 	between("rooms", float64(o.rooms), 1, 1000)

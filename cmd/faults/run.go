@@ -37,17 +37,20 @@ const (
 
 // run is one run: a cluster, its clients and a fault. Only one goroutine uses it.
 type run struct {
-	options   // with the seed and the directory of this run
-	fault     fault
-	net       network.Network
-	rand      *rand.Rand
-	roomNames []string
-	recorder  *history.Recorder
+	options     // with the seed and the directory of this run
+	fault       fault
+	net         network.Network
+	rand        *rand.Rand
+	roomNames   []string
+	streamNames []string // of the durable streams
+	recorder    *history.Recorder
 
 	nodes    []*node         // running or not; the index is the number of the host
 	broker   *broker.Broker  // nil if the nodes use none
 	cluster  *client.Cluster // the nodes that clients know
 	observer *client.Observer
+	durable  *client.Streams
+	effect   effect // of the fault, once it is caused
 }
 
 // runFault makes one run in o.dir and checks its history. All processes have ended when it returns.
@@ -65,7 +68,7 @@ func runFault(ctx context.Context, o options, f fault, net network.Network) (rep
 	o.history = cmp.Or(o.history, []int{10, 200}[o.seed%2])
 	r := &run{
 		options: o, fault: f, net: net, rand: rand.New(rand.NewPCG(o.seed, 0)),
-		roomNames: numbered("room", o.rooms), recorder: history.NewRecorder(file),
+		roomNames: numbered("room", o.rooms), streamNames: numbered("stream", o.streams), recorder: history.NewRecorder(file),
 	}
 	if err := errors.Join(r.runNodes(ctx), r.recorder.Close()); err != nil {
 		return report.Row{}, err
@@ -83,7 +86,7 @@ func numbered(prefix string, count int) (all []string) {
 
 // runNodes starts the nodes, runs the clients, and then records what the disks hold.
 func (r *run) runNodes(ctx context.Context) (err error) {
-	if r.kafka || r.fault.needs == needsBroker {
+	if r.kafka || r.fault.needs.has(needsBroker) {
 		if r.broker, err = broker.Open(r.net.Address(network.Runner), filepath.Join(r.dir, "broker"), r.recorder); err != nil {
 			return err
 		}
@@ -107,16 +110,20 @@ func (r *run) runNodes(ctx context.Context) (err error) {
 		return err
 	}
 	r.collect(ctx)
+	if r.effect.afterwards != nil {
+		r.expect(r.effect.afterwards())
+		r.cluster.Close()
+	}
 	return context.Cause(ctx)
 }
 
 // runClients lets the clients work before, during and after the fault. Then it waits until every
 // room and every stream works again. What does not is recorded for the checker, and is not an error.
 func (r *run) runClients(ctx context.Context) error {
-	streams, rate := numbered("stream", r.streams), r.rate/float64(r.divisor())
+	rate := r.rate / float64(r.divisor())
 	r.recorder.Record(history.Run{
 		Fault: r.fault.name, Seed: r.seed, Began: time.Now().Format(time.RFC3339), Network: r.net.String(), Nodes: names(r.nodes...),
-		Replicas: min(r.replicas, r.size), History: r.history, Rooms: r.roomNames, Streams: streams, Rate: rate, Broker: r.broker != nil,
+		Replicas: min(r.replicas, r.size), History: r.history, Rooms: r.roomNames, Streams: r.streamNames, Rate: rate, Broker: r.broker != nil,
 	})
 	r.cluster = client.NewCluster(ctx, r.seed, r.recorder, r.nodes)
 	defer r.cluster.Close()
@@ -126,7 +133,7 @@ func (r *run) runClients(ctx context.Context) error {
 		return errors.Join(errors.New("the nodes do not form a cluster"), r.observer.CheckCluster(ctx))
 	}
 	publishers := r.cluster.StartPublishers(r.roomNames, rate, keyed)
-	durable := r.cluster.StartStreams(streams)
+	r.durable = r.cluster.StartStreams(r.streamNames)
 	r.recorder.Phase(history.Loading)
 
 	if err := r.causeFault(ctx); err != nil {
@@ -136,7 +143,11 @@ func (r *run) runClients(ctx context.Context) error {
 	if r.awaitCluster(ctx, "after the fault") {
 		r.recorder.Phase(history.Agreed)
 	}
-	if err := nodes.Pause(ctx, coolDown); err != nil {
+	cooled := time.Now().Add(coolDown)
+	if r.effect.healed != nil {
+		r.expect(r.effect.healed())
+	}
+	if err := nodes.Pause(ctx, time.Until(cooled)); err != nil {
 		return err
 	}
 
@@ -144,11 +155,11 @@ func (r *run) runClients(ctx context.Context) error {
 	skipped := publishers.Stop()
 	r.recorder.Record(history.Phase{Name: history.Probing, Time: r.recorder.Now(), Skipped: skipped})
 	publishers.Probe()
-	durable.Finish()
+	r.durable.Finish()
 	subscribers.StayConnected()
 	newest := publishers.Newest()
 	r.await(ctx, catchUpTimeout, "subscribers and readers have everything", func() error {
-		if behind := subscribers.Behind(newest) + durable.Behind(); behind > 0 {
+		if behind := subscribers.Behind(newest) + r.durable.Behind(); behind > 0 {
 			return fmt.Errorf("%d are behind", behind)
 		}
 		return nil
@@ -172,7 +183,8 @@ func (r *run) causeFault(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("inject %s: %w", r.fault.name, err)
 	}
-	entry := history.Fault{Name: r.fault.name, Start: r.recorder.Now(), Nodes: e.nodes, Isolated: e.isolated, Note: e.note}
+	r.effect = e
+	entry := history.Fault{Name: r.fault.name, Start: r.recorder.Now(), Nodes: e.nodes, Isolated: e.isolated, Working: e.working, Note: e.note}
 	if slices.Contains(neverShortened, r.fault.name) {
 		divisor = 1
 	}
@@ -186,6 +198,13 @@ func (r *run) causeFault(ctx context.Context) error {
 		return fmt.Errorf("undo %s: %w", r.fault.name, err)
 	}
 	return nil
+}
+
+// expect records a failure unless err is nil. The run goes on, because the checker may explain it.
+func (r *run) expect(err error) {
+	if err != nil {
+		r.recorder.Fail("%v", err)
+	}
 }
 
 // await waits until check returns nil. After the timeout it records a failure and returns false.

@@ -143,6 +143,11 @@ func (c *Client) Room(ctx context.Context, room string) (actors.RoomInfo, error)
 	return info, c.Fetch(ctx, http.MethodGet, "/rooms/"+room, "", "", &info)
 }
 
+// DeleteRoom deletes a room.
+func (c *Client) DeleteRoom(ctx context.Context, room string) (Answer, error) {
+	return c.Ask(ctx, http.MethodDelete, "/rooms/"+room, "", "")
+}
+
 // Unsent reports whether an error means that there was no connection, so that nothing was sent.
 func Unsent(err error) bool {
 	var network *net.OpError

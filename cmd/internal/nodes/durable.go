@@ -22,6 +22,11 @@ func (c *Client) CreateDurable(ctx context.Context, path, contentType string) (A
 	return c.Send(ctx, http.MethodPut, durableRoute+path, http.Header{"Content-Type": {contentType}}, nil)
 }
 
+// DeleteDurable deletes a durable stream.
+func (c *Client) DeleteDurable(ctx context.Context, path string) (Answer, error) {
+	return c.Ask(ctx, http.MethodDelete, durableRoute+path, "", "")
+}
+
 // Append is what an idempotent producer appends to a durable stream with one request.
 type Append struct {
 	Path     string

@@ -23,6 +23,7 @@ type checker struct {
 	operations map[string]*operation // by UUID
 	rooms      map[string]*roomLog
 	streams    map[int]*stream
+	durable    map[string]*durableStream
 	ids        map[string]persistence.Position // ids of delivered messages, by UUID
 	lost       map[messageID]bool              // acknowledged messages that are lost
 }
@@ -40,6 +41,7 @@ func Check(h *history.History) *Result {
 		operations: make(map[string]*operation),
 		rooms:      make(map[string]*roomLog),
 		streams:    make(map[int]*stream),
+		durable:    make(map[string]*durableStream),
 		ids:        make(map[string]persistence.Position),
 		lost:       make(map[messageID]bool),
 	}
@@ -63,6 +65,8 @@ func Check(h *history.History) *Result {
 	c.checkRecovery()
 	c.checkBroker()
 	c.checkDurable()
+	c.checkWorking()
+	c.checkAudits()
 	c.checkRings()
 	c.checkExpectations()
 	c.countOperations()

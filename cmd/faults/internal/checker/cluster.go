@@ -66,6 +66,33 @@ func (c *checker) checkStreamEnded(f history.Fault, s *stream) {
 	}
 }
 
+// checkWorking checks that the rooms and durable streams that a fault must not stop have accepted
+// something in its second half. A closed stream shows that it works by saying that it is closed.
+func (c *checker) checkWorking() {
+	for _, f := range c.h.Faults {
+		if len(f.Working) == 0 {
+			continue
+		}
+		worked := make(map[string]bool)
+		add := func(name string, ok bool, call, ret int64) {
+			worked[name] = worked[name] || ok && call >= f.Start && ret >= (f.Start+f.End)/2 && ret <= f.End
+		}
+		for i := range c.h.Publishes {
+			p := &c.h.Publishes[i]
+			add(p.Room, p.Outcome == history.OK, p.Call, p.Return)
+		}
+		for i := range c.h.Appends {
+			a := &c.h.Appends[i]
+			add(a.Stream, a.Outcome == history.OK || a.Code == streamClosed, a.Call, a.Return)
+		}
+		for _, name := range f.Working {
+			if !worked[name] {
+				c.report(I18, name, f.End, "it accepted nothing in the last %.1fs of %s", float64(f.End-f.Start)/2e9, f.Name)
+			}
+		}
+	}
+}
+
 // checkRecovery checks that every room accepts messages again, and that every subscriber has
 // received all messages.
 func (c *checker) checkRecovery() {

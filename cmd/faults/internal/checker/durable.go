@@ -12,6 +12,9 @@ import (
 	"github.com/parlor-sse/parlor/cmd/faults/internal/history"
 )
 
+// streamClosed is the error code for an append to a closed stream.
+const streamClosed = "stream_closed"
+
 // appendID identifies an append to a durable stream.
 type appendID struct {
 	producer   string
@@ -24,6 +27,7 @@ func (m appendID) String() string { return fmt.Sprintf("%s/%d/%d", m.producer, m
 type appended struct {
 	id     appendID
 	sha    string
+	offset string // after it; empty if no answer has said it
 	closes bool
 	outcome
 	found bool // the stream has it
@@ -41,7 +45,7 @@ type durableStream struct {
 
 // checkDurable checks all durable streams.
 func (c *checker) checkDurable() {
-	streams := make(map[string]*durableStream)
+	streams := c.durable
 	for _, name := range c.h.Run.Streams {
 		streams[name] = &durableStream{name: name, appends: make(map[appendID]*appended), closed: never}
 	}
@@ -88,6 +92,7 @@ func (s *durableStream) addAttempt(a *history.Append) {
 		s.appends[m] = one
 	}
 	one.add(a.Outcome, a.Call, a.Return)
+	one.offset = cmp.Or(one.offset, a.Offset)
 	one.closes = one.closes || a.Close && (a.Outcome == history.OK || a.Outcome == history.Unknown)
 	if a.Close && a.Outcome == history.OK {
 		s.closed = min(s.closed, a.Return)
@@ -217,7 +222,7 @@ func (c *checker) checkClosed(s *durableStream) {
 	}
 	for i := range c.h.Appends {
 		a := &c.h.Appends[i]
-		if a.Stream == s.name && a.Outcome == history.Refused && !history.Temporary(a.Status) && !(closes && a.Code == "stream_closed") {
+		if a.Stream == s.name && a.Outcome == history.Refused && !history.Temporary(a.Status) && !(closes && a.Code == streamClosed) {
 			c.report(I15, s.name, a.Return, "%s refused %v with status %d, %s", a.Node, appendID{a.Producer, a.Epoch, a.Seq}, a.Status, a.Code)
 		}
 	}

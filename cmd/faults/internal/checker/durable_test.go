@@ -27,6 +27,9 @@ func withDurableStreams() *history.History {
 	h.Run.Streams = []string{"s", "c"}
 	add := func(stream, mark string, at int64, outcome history.Outcome) *history.Append {
 		a := history.Append{Stream: stream, Node: "n1", SHA: history.Digest("", []byte(lines(mark))), Outcome: outcome, Call: at * second, Return: at*second + second/2}
+		if outcome == history.OK {
+			a.Offset = "after " + mark
+		}
 		if _, err := fmt.Sscanf(mark, "%s %d %d", &a.Producer, &a.Epoch, &a.Seq); err != nil {
 			panic(err)
 		}

@@ -55,6 +55,17 @@ const (
 	I16
 	// I17: a durable stream that is closed stays closed, and nothing is appended to it.
 	I17
+	// I18: a room or a durable stream that has most of its replicas goes on while a fault lasts.
+	I18
+	// I19: a restored room or durable stream is the beginning of the original, byte for byte, with all
+	// that was acknowledged before the backup began. After that it has exactly what is written to it.
+	I19
+	// I20: what was deleted is never read again and is in no later backup, and listeners are told.
+	// After that a room or a durable stream has exactly what is written to it.
+	I20
+	// I21: an id or an offset never stands for other data than before, also after a deletion or a
+	// restore. A client that comes with one that is gone is told so.
+	I21
 	// Expected is not a promise of Parlor. It stands for what a fault expects from the processes.
 	Expected
 )

@@ -1,7 +1,7 @@
 // Package client contains the clients of a cluster during a fault run. Publishers retry with the
 // same key if there is no answer. Subscribers read streams as browsers do, and reconnect with the
-// last id that they received. An observer asks the nodes about the cluster. All of them record what
-// they see in the history of the run, with times from the same clock.
+// last id that they received. An observer asks the nodes about the cluster. Auditors write,
+// delete and read one step at a time. All of them record what they see in the history of the run, with times from the same clock.
 package client
 
 import (
@@ -45,6 +45,10 @@ type Cluster struct {
 	recorder *history.Recorder
 	http     *http.Client
 	nodes    atomic.Pointer[[]Node]
+	auditors atomic.Int64 // how many were made
+
+	mu           sync.Mutex
+	acknowledged map[string][]string // guarded by mu; the ids of each room, and the offsets of each durable stream
 
 	ctx     context.Context // all clients end with it
 	cancel  context.CancelFunc
@@ -54,13 +58,13 @@ type Cluster struct {
 // NewCluster returns a cluster without clients. Its clients run until Close, or until ctx ends.
 func NewCluster(ctx context.Context, seed uint64, recorder *history.Recorder, all []*nodes.Node) *Cluster {
 	transport := &http.Transport{DialContext: dialer.DialContext, MaxIdleConnsPerHost: 128, IdleConnTimeout: 30 * time.Second}
-	c := &Cluster{seed: seed, recorder: recorder, http: &http.Client{Transport: transport}}
+	c := &Cluster{seed: seed, recorder: recorder, http: &http.Client{Transport: transport}, acknowledged: make(map[string][]string)}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.SetNodes(all)
 	return c
 }
 
-// Close ends all clients and waits for them.
+// Close ends all clients and waits for them. It may be called again after auditors have worked.
 func (c *Cluster) Close() {
 	c.cancel()
 	c.clients.Wait()
@@ -87,6 +91,15 @@ func (c *Cluster) Pick(rng *rand.Rand, avoid string) Node {
 		at = (at + 1 + rng.IntN(len(list)-1)) % len(list)
 	}
 	return list[at]
+}
+
+// remember notes the id or the offset in an acknowledgement, unless it is empty.
+func (c *Cluster) remember(name, id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if id != "" {
+		c.acknowledged[name] = append(c.acknowledged[name], id)
+	}
 }
 
 // random returns one of the sequences of random numbers of the run.

@@ -28,10 +28,16 @@ const (
 	closedEach = 2
 	minAppends = 10
 	maxAppends = 40
-	// smallAppend and largeAppend are the greatest sizes of appends, in bytes. The first stream gets
-	// large ones. It becomes so long that its owner moves old data to other rooms.
+	// The greatest sizes of appends, in bytes. The first stream gets large ones, and a stream that has
+	// to grow gets huge ones.
 	smallAppend = 300
 	largeAppend = 32 << 10
+	hugeAppend  = 512 << 10
+	// Part is about how much of a durable stream one room has, in bytes. The owner of a stream keeps
+	// up to two parts, and moves older data to other rooms.
+	Part = 2 << 20
+	// firstGrowth is how much the first stream grows at its start. Most faults begin meanwhile.
+	firstGrowth = 4 * Part
 	// finalTimeout is the timeout for reading the final content of all streams.
 	finalTimeout = 2 * time.Minute
 )
@@ -44,7 +50,8 @@ const contentType = "text/plain"
 type Streams struct {
 	*Cluster
 	names   []string
-	readers []*reader // static after the start
+	readers []*reader      // static after the start
+	growth  []atomic.Int64 // by how many bytes each stream has yet to grow quickly
 
 	finishing atomic.Bool        // producers make their last append
 	abort     context.CancelFunc // ends the producers at once
@@ -54,7 +61,7 @@ type Streams struct {
 // StartStreams creates durable streams, appends to them and reads them.
 func (c *Cluster) StartStreams(names []string) *Streams {
 	writing, abort := context.WithCancel(c.ctx)
-	s := &Streams{Cluster: c, names: names, abort: abort}
+	s := &Streams{Cluster: c, names: names, abort: abort, growth: make([]atomic.Int64, len(names))}
 	random := func(stream, client int) *rand.Rand { return c.random(stream<<8 | client) }
 	for i, name := range names {
 		create := sync.OnceFunc(func() {
@@ -62,8 +69,11 @@ func (c *Cluster) StartStreams(names []string) *Streams {
 				return outcomeOf(node.CreateDurable(ctx, name, contentType)) == history.OK
 			})
 		})
+		if i == 0 {
+			s.growth[i].Store(firstGrowth)
+		}
 		for n := range producersEach {
-			p := &producer{Streams: s, stream: name, id: fmt.Sprintf("p%d", n), rng: random(i, 1+n), size: smallAppend}
+			p := &producer{Streams: s, stream: name, id: fmt.Sprintf("p%d", n), rng: random(i, 1+n), size: smallAppend, growth: &s.growth[i]}
 			if i == 0 {
 				p.size = largeAppend
 			}
@@ -80,6 +90,23 @@ func (c *Cluster) StartStreams(names []string) *Streams {
 	}
 	c.clients.Go(s.producing.Wait)
 	return s
+}
+
+// Grow lets each stream that is never closed grow quickly by so many bytes. It does not wait.
+func (s *Streams) Grow(bytes int64) {
+	for i := 0; i < len(s.growth); i += closedEach {
+		s.growth[i].Store(max(s.growth[i].Load(), 0) + bytes)
+	}
+}
+
+// CheckGrown returns nil if no stream has yet to grow.
+func (s *Streams) CheckGrown() error {
+	for i, name := range s.names {
+		if left := s.growth[i].Load(); left > 0 {
+			return fmt.Errorf("%s has yet to grow by %d bytes", name, left)
+		}
+	}
+	return nil
 }
 
 // Finish lets each producer append once more, and returns when all know the outcome, or when the
@@ -133,8 +160,9 @@ type producer struct {
 	*Streams
 	stream, id string
 	rng        *rand.Rand
-	size       int // the greatest size of the data
-	closeAt    int // the number of the append that closes the stream; 0 if there is none
+	size       int           // the greatest size of the data
+	growth     *atomic.Int64 // of its stream
+	closeAt    int           // the number of the append that closes the stream; 0 if there is none
 
 	epoch, seq int
 	data       []byte // of the append with this epoch and seq; nil if there was no attempt yet
@@ -163,6 +191,7 @@ func (p *producer) append(ctx context.Context, last bool) {
 		entry := p.attempt(ctx, node, last)
 		switch {
 		case entry.Outcome == history.OK:
+			p.growth.Add(-int64(len(p.data)))
 			p.seq, p.data = p.seq+1, nil
 			return true
 		case entry.Outcome == history.Refused && !history.Temporary(entry.Status):
@@ -178,11 +207,11 @@ func (p *producer) restart() { p.epoch, p.seq, p.data = p.epoch+1, 0, nil }
 
 // line returns new data. It begins with what identifies the append.
 func (p *producer) line() []byte {
-	line := fmt.Appendf(nil, "%s %d %d ", p.id, p.epoch, p.seq)
-	for range p.size/2 + p.rng.IntN(p.size/2) {
-		line = append(line, byte('a'+p.rng.IntN(26)))
+	size := p.size
+	if p.growth.Load() > 0 {
+		size = hugeAppend
 	}
-	return append(line, '\n')
+	return fmt.Appendf(nil, "%s %d %d %s\n", p.id, p.epoch, p.seq, text(p.rng, size/2+p.rng.IntN(size/2)))
 }
 
 // attempt makes one attempt and records it.
@@ -195,7 +224,9 @@ func (p *producer) attempt(ctx context.Context, node Node, last bool) history.Ap
 		Path: p.stream, Type: contentType, Producer: p.id, Epoch: p.epoch, Seq: p.seq, Data: p.data, Close: last,
 	})
 	entry.Return, entry.Outcome, entry.Status, entry.Code = p.recorder.Now(), outcomeOf(a, err), a.Status, a.Code()
+	entry.Offset = offsetOf(a)
 	p.recorder.Record(entry)
+	p.remember(p.stream, entry.Offset)
 	return entry
 }
 

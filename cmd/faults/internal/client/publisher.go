@@ -102,6 +102,7 @@ func (p *Publishers) publish(m message, rng *rand.Rand) (accepted bool) {
 	if last.Outcome != history.OK {
 		return false
 	}
+	p.remember(m.room, last.ID)
 	id, _ := history.Position(last.ID)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -30,6 +30,11 @@ func whole() *history.History {
 		Rings:         []history.Ring{{Time: 5, Asked: "n1", Version: 1, Members: []history.Member{{Name: "n1", State: "full"}}}},
 		Replicas:      []history.Replica{{Node: "n1", Room: "a", Last: "7-1", Messages: []history.Stored{{ID: "7-1", SHA: "ff"}}}},
 		Phases:        []history.Phase{{Name: history.Ended, Time: 10}},
+		Writes:        []history.Write{{Name: "d", Durable: true, Time: 1, Mark: "mark:d:1;", ID: "0_4", SHA: "ff"}},
+		Deletions:     []history.Deletion{{Name: "d", Time: 2, Untold: []string{"n1"}}},
+		Readings:      []history.Reading{{Name: "d", Node: "n1", Time: 3, From: "0_4", Items: []history.Stored{{SHA: "ff"}}, Told: "gone"}},
+		Backups:       []history.Backup{{Call: 4, Return: 5}},
+		Searches:      []history.Search{{Place: "a backup", Time: 6, Marks: []string{"mark:d:1;"}}},
 		Failures:      []history.Failure{{Time: 11, Text: "no"}},
 	}
 }

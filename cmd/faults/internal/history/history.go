@@ -35,6 +35,11 @@ type History struct {
 	Rings         []Ring
 	Replicas      []Replica
 	Phases        []Phase
+	Writes        []Write
+	Deletions     []Deletion
+	Readings      []Reading
+	Backups       []Backup
+	Searches      []Search
 	Failures      []Failure
 	// Truncated is true if the last line was incomplete, because this program was killed.
 	Truncated bool
@@ -163,7 +168,9 @@ type Fault struct {
 	// Isolated are the nodes that could not communicate with any other node during the whole fault,
 	// while clients could still reach them.
 	Isolated []string `json:"isolated,omitempty"`
-	Note     string   `json:"note,omitempty"`
+	// Working are the rooms and durable streams that must go on although the fault lasts.
+	Working []string `json:"working,omitempty"`
+	Note    string   `json:"note,omitempty"`
 }
 
 // Owner is a node's answer to the question who owns a room.
@@ -204,9 +211,9 @@ type Replica struct {
 	Damaged  bool     `json:"damaged,omitempty"`
 }
 
-// Stored is one message of a Replica.
+// Stored is one message of a Replica, or one item of a Reading.
 type Stored struct {
-	ID  string `json:"id"`
+	ID  string `json:"id,omitempty"`
 	SHA string `json:"sha"`
 }
 
@@ -221,6 +228,7 @@ const (
 	Probing   PhaseName = "settled"   // messages that are published from now on only test the rooms
 	Ended     PhaseName = "ended"     // the streams are checked for the last time
 	Collected PhaseName = "collected" // the replicas are complete
+	Restored  PhaseName = "restored"  // the nodes have only what the last backup has; only auditors work
 )
 
 // Phase is a moment of the run.
@@ -270,7 +278,8 @@ type Append struct {
 	Return   int64   `json:"ret"`
 	Outcome  Outcome `json:"outcome"`
 	Status   int     `json:"status,omitempty"`
-	Code     string  `json:"code,omitempty"` // the error code of a refusal
+	Code     string  `json:"code,omitempty"`   // the error code of a refusal
+	Offset   string  `json:"offset,omitempty"` // after the data, if this attempt has appended it
 }
 
 // Fetched is an answer to a reader of a durable stream. Each reader begins at the start of the stream.
