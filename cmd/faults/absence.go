@@ -59,6 +59,7 @@ const headStart = time.Second
 
 // killTwoReplicas kills an owner and another node, which alone have the newest messages of some rooms.
 // These rooms have to wait for them. The disks of both show which rooms that are; all others must go on.
+// The cluster must say what it waits for, and accept a new node meanwhile.
 func (r *run) killTwoReplicas(ctx context.Context, owner *node) (effect, error) {
 	two := []*node{owner, r.pick(r.others(owner))}
 	if err := errors.Join(r.split(two...), nodes.Pause(ctx, headStart)); err != nil {
@@ -77,8 +78,33 @@ func (r *run) killTwoReplicas(ctx context.Context, owner *node) (effect, error) 
 		held = append(held, replicas...)
 	}
 	e.working = withMajority(r.roomNames, held, min(r.replicas, r.size))
-	e.note = fmt.Sprintf("killed with %s; %d rooms wait for them", two[1].Name, len(r.roomNames)-len(e.working))
-	return e, nil
+	waiting := len(r.roomNames) - len(e.working)
+	if waiting > 0 {
+		r.await(ctx, clusterTimeout, "all nodes say what they wait for", func() error {
+			return nodes.All(r.others(two...), func(n *node) error { return checkWaiting(ctx, n, two, waiting) })
+		})
+	}
+	added, err := r.join(ctx, 1)
+	e.nodes, e.healed = append(e.nodes, names(added...)...), func() error { return r.leave(ctx, added) }
+	e.note = fmt.Sprintf("killed with %s; %d rooms wait for them", two[1].Name, waiting)
+	return e, err
+}
+
+// checkWaiting returns nil if a node names the absent ones, and counts at least so many rooms that wait.
+// The rooms of durable streams may be more.
+func checkWaiting(ctx context.Context, n *node, absent []*node, rooms int) error {
+	ring, err := n.Ring(ctx)
+	if err != nil {
+		return err
+	}
+	missing := names(absent...)
+	for _, a := range ring.Absent {
+		missing = slices.DeleteFunc(missing, func(name string) bool { return name == a.Name })
+	}
+	if len(missing) > 0 || ring.WaitingRooms < rooms {
+		return fmt.Errorf("%s misses %+v, and counts %d of at least %d rooms that wait", n.Name, ring.Absent, ring.WaitingRooms, rooms)
+	}
+	return nil
 }
 
 // withMajority returns the rooms that still have most of their replicas without those that are away.

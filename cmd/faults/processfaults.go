@@ -73,27 +73,36 @@ const extraNodes = 2
 
 // joinAndLeave adds nodes, lets clients use them, and removes them when the fault is undone.
 func (r *run) joinAndLeave(ctx context.Context) (effect, error) {
-	added, err := r.addNodes(ctx, extraNodes)
+	began := time.Now()
+	added, err := r.join(ctx, extraNodes)
 	if err != nil {
 		return effect{}, err
 	}
-	began := time.Now()
-	if err := nodes.StartAll(ctx, added...); err != nil {
-		return effect{}, err
-	}
-	r.cluster.SetNodes(r.nodes)
 	r.awaitCluster(ctx, "with the new nodes")
 	note := fmt.Sprintf("%v joined within %v", names(added...), time.Since(began).Round(time.Millisecond))
-	return effect{nodes: names(added...), note: note, undo: func() error {
-		r.cluster.SetNodes(r.others(added...))
-		for _, n := range slices.Backward(added) {
-			if err := stop(ctx, n); err != nil {
-				return err
-			}
+	return effect{nodes: names(added...), note: note, undo: func() error { return r.leave(ctx, added) }}, nil
+}
+
+// join starts new nodes, waits until they are ready, and lets clients use them.
+func (r *run) join(ctx context.Context, count int) ([]*node, error) {
+	added, err := r.addNodes(ctx, count)
+	if err == nil {
+		err = nodes.StartAll(ctx, added...)
+	}
+	r.cluster.SetNodes(r.nodes)
+	return added, err
+}
+
+// leave stops the nodes that join has added, one after the other.
+func (r *run) leave(ctx context.Context, added []*node) error {
+	r.cluster.SetNodes(r.others(added...))
+	for _, n := range slices.Backward(added) {
+		if err := stop(ctx, n); err != nil {
+			return err
 		}
-		r.nodes = r.others(added...)
-		return nil
-	}}, nil
+	}
+	r.nodes = r.others(added...)
+	return nil
 }
 
 func (r *run) rollingRestart(ctx context.Context) (effect, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -18,8 +19,8 @@ import (
 // These faults need stores with tables and compactions. So auditors fill them with ballast: durable
 // streams that nobody follows.
 
-// littleMemory lets a node write its memory to tables after a few MiB.
-const littleMemory = "GOMEMLIMIT=200MiB"
+// littleMemory lets a node write its memory to tables after 8 MiB, and still leaves enough for the ballast.
+const littleMemory = "GOMEMLIMIT=384MiB"
 
 // ballastStreams is the number of durable streams among which the ballast is divided.
 const ballastStreams = 4
@@ -30,19 +31,19 @@ func (r *run) addBallast(ctx context.Context, ballast []*client.Auditor, bytes i
 	return nodes.All(ballast, func(a *client.Auditor) error { return a.Write(ctx, count, largeWrite) })
 }
 
-// How many bytes of ballast a node gets before its tables are damaged, and afterwards. That is enough
-// for compactions that need these tables, and for writes to stall if those fail.
+// A node gets ballastStep bytes before its tables are damaged. Afterwards it gets as many again and
+// again, until a compaction or a read has met the damage, but at most maxSteps times.
 const (
-	ballastBeforeDamage = 8 << 20
-	ballastAfterDamage  = 64 << 20
+	ballastStep = 8 << 20
+	maxSteps    = 8
 )
 
-// damageTables stops a node, flips a bit in each of its tables, and starts it again. Whether it refuses
-// to start or steps aside later, everything must go on, and nobody may get damaged data. To undo the
-// fault, the node gets an empty disk.
+// damageTables stops a node, flips a bit in each of its tables, and starts it again. It must refuse to
+// start, or step aside later. Everything must go on, and nobody may get damaged data. To undo the fault,
+// the node gets an empty disk.
 func (r *run) damageTables(ctx context.Context, n *node) (effect, error) {
 	ballast := r.auditors(nil, numbered("ballast", ballastStreams))
-	if err := errors.Join(r.addBallast(ctx, ballast, ballastBeforeDamage), stop(ctx, n)); err != nil {
+	if err := errors.Join(r.addBallast(ctx, ballast, ballastStep), stop(ctx, n)); err != nil {
 		return effect{}, err
 	}
 	note, err := flipInTables(r.rand, n.Data)
@@ -52,8 +53,11 @@ func (r *run) damageTables(ctx context.Context, n *node) (effect, error) {
 	if err := n.Start(ctx); err != nil && !errors.Is(err, nodes.ErrEnded) {
 		return effect{}, err
 	}
-	r.expect(r.addBallast(ctx, ballast, ballastAfterDamage))
-	r.expect(nodes.All(ballast, func(a *client.Auditor) error { return a.Read(ctx) }))
+	for step := 0; step < maxSteps && err == nil && checkAside(ctx, n) != nil; step++ {
+		err = r.addBallast(ctx, ballast, ballastStep)
+	}
+	r.expect(errors.Join(err, nodes.All(ballast, func(a *client.Auditor) error { return a.Read(ctx) })))
+	r.await(ctx, diskTimeout, n.Name+" has stepped aside", func() error { return checkAside(ctx, n) })
 	return effect{note: note, working: r.everything(), undo: func() error {
 		if n.Running() { // it must not hang, but may end with any code
 			if err := stop(ctx, n); n.Running() {
@@ -66,6 +70,18 @@ func (r *run) damageTables(ctx context.Context, n *node) (effect, error) {
 		}
 		return nodes.StartAll(ctx, n)
 	}}, nil
+}
+
+// checkAside returns nil if a node has ended, or says that it is not ready because of damage.
+func checkAside(ctx context.Context, n *node) error {
+	if !n.Running() {
+		return nil
+	}
+	a, err := n.Ask(ctx, http.MethodGet, "/ready", "", "")
+	if err == nil && (a.Status == http.StatusOK || !strings.Contains(string(a.Body), "damaged")) {
+		err = fmt.Errorf("it answers %v", a)
+	}
+	return err
 }
 
 // flipInTables inverts one bit in each table of a store. It is in the first three quarters, which have

@@ -249,7 +249,8 @@ func (l *listener) told() bool {
 	}
 }
 
-// Read reads everything from the beginning, at each of the nodes. Without nodes it picks one.
+// Read reads everything from the beginning, at each of the nodes. Without nodes, each request goes to
+// any node.
 func (a *Auditor) Read(ctx context.Context, at ...Node) error {
 	if len(at) == 0 {
 		return a.read(ctx, nil, "")
@@ -287,24 +288,33 @@ func (a *Auditor) Held(n int) (some []string) {
 
 // read makes one reading and records it. If at is nil, each attempt is made at another node.
 func (a *Auditor) read(ctx context.Context, at *Node, from string) error {
-	return a.insist(ctx, "read", func(ctx context.Context, node Node) error {
-		node = *cmp.Or(at, &node)
-		r := history.Reading{Name: a.name, Durable: a.durable, Node: node.Name, From: from}
-		read := a.readRoom
-		if a.durable {
-			read = a.readStream
-		}
-		if err := read(ctx, node, &r); err != nil {
-			return fmt.Errorf("at %s: %w", node.Name, err)
-		}
+	r := history.Reading{Name: a.name, Durable: a.durable, From: from}
+	step := func(read func(context.Context, Node) error) error {
+		return a.insist(ctx, "read", func(ctx context.Context, node Node) error {
+			node = *cmp.Or(at, &node)
+			r.Node = node.Name
+			if err := read(ctx, node); err != nil {
+				return fmt.Errorf("at %s: %w", node.Name, err)
+			}
+			return nil
+		})
+	}
+	var err error
+	if a.durable {
+		err = a.readStream(&r, step)
+	} else {
+		err = step(func(ctx context.Context, node Node) error { return a.readRoom(ctx, node, &r) })
+	}
+	if err == nil {
 		r.Time, a.closed = a.recorder.Now(), a.closed || r.Closed
 		a.recorder.Record(r)
-		return nil
-	})
+	}
+	return err
 }
 
 // readRoom reads an event stream that ends after a second.
 func (a *Auditor) readRoom(ctx context.Context, node Node, r *history.Reading) error {
+	r.Items, r.Told = nil, "" // of an attempt that has failed
 	query := url.Values{"ttl": {"1"}}
 	if r.From != "" {
 		query.Set("lastEventId", r.From)
@@ -334,23 +344,30 @@ func (a *Auditor) readRoom(ctx context.Context, node Node, r *history.Reading) e
 	}
 }
 
-// readStream reads a durable stream to its end, or to the first refusal that is not temporary.
-func (a *Auditor) readStream(ctx context.Context, node Node, r *history.Reading) error {
+// readStream reads a durable stream to its end, or to the first refusal that is not temporary. Each
+// request is one step, which is repeated if it fails.
+func (a *Auditor) readStream(r *history.Reading, step func(func(context.Context, Node) error) error) error {
 	var rest []byte // after the last whole line
 	add := func(line []byte) { r.Items = append(r.Items, history.Stored{SHA: history.Digest("", line)}) }
-	for offset, more := cmp.Or(r.From, durable.Start), true; more; {
-		err := node.ReadDurable(ctx, a.name, offset, nodes.CatchUp, func(p nodes.Piece) error {
-			rest = append(rest, p.Data...)
-			for end := bytes.IndexByte(rest, '\n'); end >= 0; end = bytes.IndexByte(rest, '\n') {
-				add(rest[:end+1])
-				rest = rest[end+1:]
+	offset, more := cmp.Or(r.From, durable.Start), true
+	got := func(p nodes.Piece) error {
+		rest = append(rest, p.Data...)
+		for end := bytes.IndexByte(rest, '\n'); end >= 0; end = bytes.IndexByte(rest, '\n') {
+			add(rest[:end+1])
+			rest = rest[end+1:]
+		}
+		offset, more, r.Closed = p.Next, !p.UpToDate && !p.Closed, p.Closed
+		return nil
+	}
+	for more {
+		err := step(func(ctx context.Context, node Node) error {
+			err := node.ReadDurable(ctx, a.name, offset, nodes.CatchUp, got)
+			if refused, ok := errors.AsType[*nodes.Refusal](err); ok && !history.Temporary(refused.Status) {
+				r.Told, more, err = refused.Error(), false, nil
 			}
-			offset, more, r.Closed = p.Next, !p.UpToDate && !p.Closed, p.Closed
-			return nil
+			return err
 		})
-		if refused, ok := errors.AsType[*nodes.Refusal](err); ok && !history.Temporary(refused.Status) {
-			r.Told, more = refused.Error(), false
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 	}

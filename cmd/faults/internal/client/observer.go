@@ -97,13 +97,18 @@ func (o *Observer) Owner(ctx context.Context, node Node, room string) (history.O
 }
 
 // CheckCluster returns nil if all nodes that clients know form one cluster without any other member,
-// and have handed over all rooms.
+// keep no seat for an absent one, and have handed over all rooms.
 func (o *Observer) CheckCluster(ctx context.Context) (err error) {
 	rings := make(map[string]actors.RingInfo)
 	if known := o.Nodes(); len(known) > 1 {
 		for _, n := range known {
 			if rings[n.Name], err = o.Ring(ctx, n); err != nil {
 				return err
+			}
+			for _, absent := range rings[n.Name].Absent {
+				if !absent.Replaced {
+					return fmt.Errorf("%s keeps a seat for %s", n.Name, absent.Name)
+				}
 			}
 		}
 	}

@@ -22,11 +22,11 @@ type Deletion struct {
 	Untold []string `json:"untold,omitempty"`
 }
 
-// Reading is everything that a node gave the auditor of a room or a durable stream.
+// Reading is everything that the auditor got of a room or a durable stream.
 type Reading struct {
 	Name    string `json:"name"`
 	Durable bool   `json:"durable,omitempty"`
-	Node    string `json:"node"`
+	Node    string `json:"node"`           // that gave the last answer
 	Time    int64  `json:"t"`              // when it ended
 	From    string `json:"from,omitempty"` // the id or offset that the auditor sent; empty for the beginning
 	// Items are the messages of a room, or the lines of a durable stream, which have no ID. The last
