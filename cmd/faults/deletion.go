@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -83,9 +84,9 @@ func deleteWhile(away func(*run, context.Context, *node) (effect, error)) inject
 	})
 }
 
-// auditDeleted searches a new backup, reads at every node, and then uses all names again.
+// auditDeleted searches a new backup and the purged disks, reads at every node, and then uses all names again.
 func (r *run) auditDeleted(ctx context.Context, all []*doomed) error {
-	return errors.Join(r.searchBackups(ctx), nodes.All(all, func(d *doomed) error {
+	return errors.Join(r.searchBackups(ctx), r.searchDisks(ctx), nodes.All(all, func(d *doomed) error {
 		err := errors.Join(d.Read(ctx, r.cluster.Nodes()...), d.Write(ctx, 5, smallWrite))
 		if err != nil {
 			return err
@@ -131,4 +132,34 @@ func marksInBackup(path string) (marks []string, err error) {
 		return marks, nil
 	}
 	return nil, err
+}
+
+// searchDisks lets one node purge all disks, and records which of the auditors' writes each disk has.
+func (r *run) searchDisks(ctx context.Context) error {
+	began := r.recorder.Now()
+	if err := nodes.Run(ctx, []string{r.parlor, "purge", "--admin", "http://" + r.pick(r.nodes).Admin}); err != nil {
+		return err
+	}
+	return nodes.All(r.nodes, func(n *node) error {
+		marks, err := marksInFiles(n.Data)
+		r.recorder.Record(history.Search{Place: "the purged disk of " + n.Name, Time: began, Marks: marks})
+		return err
+	})
+}
+
+// marksInFiles returns the marks of the auditors' writes in all files of a directory that is in use. It
+// misses those that compression has changed.
+func marksInFiles(dir string) (marks []string, err error) {
+	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			var content []byte
+			content, err = os.ReadFile(path)
+			marks = append(marks, client.Marks(content)...)
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the store has removed it meanwhile
+			return nil
+		}
+		return err
+	})
+	return marks, err
 }

@@ -60,8 +60,8 @@ const (
 	// I19: a restored room or durable stream is the beginning of the original, byte for byte, with all
 	// that was acknowledged before the backup began. After that it has exactly what is written to it.
 	I19
-	// I20: what was deleted is never read again and is in no later backup, and listeners are told.
-	// After that a room or a durable stream has exactly what is written to it.
+	// I20: what was deleted is never read again and is in no later backup or purged disk, and listeners
+	// are told. After that a room or a durable stream has exactly what is written to it.
 	I20
 	// I21: an id or an offset never stands for other data than before, also after a deletion or a
 	// restore. A client that comes with one that is gone is told so.
