@@ -67,7 +67,7 @@ var below = map[string][]string{
 	"persistence/...":     {"persistence"},
 
 	"cmd/bench":             {"cmd/internal/bench", "cmd/internal/nodes", "cmd/serve/cli"},
-	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "persistence"},
+	"cmd/faults":            {"cluster/clustertest/wait", "actors", "actors/durable", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "persistence", "persistence/backup"},
 	"cmd/internal/backups":  {"cluster", "persistence/backup"},
 	"cmd/internal/bench":    {"cluster/clustertest/wait", "actors/sse", "cmd/internal/nodes", "cmd/serve/cli", "httpfront/auth"},
 	"cmd/internal/release":  {},
