@@ -62,7 +62,7 @@ func (r *room) needsCode(m message) bool {
 	case wake:
 		return !r.isDeleted() || r.count() > 0
 	case *rpc.Request:
-		return what.GetDelete() == nil
+		return what.GetDelete() == nil && what.GetInspect() == nil
 	}
 	return true
 }
@@ -145,7 +145,7 @@ func (r *room) idleTimeout() time.Duration {
 	switch {
 	case r.dormant:
 		return 0
-	case r.head.Turn > 0 && r.isDeleted():
+	case r.isRemnant():
 		return min(r.cfg.Idle, r.cfg.KeepDeleted)
 	}
 	return r.cfg.Idle

@@ -54,7 +54,7 @@ func (m message) isUse() bool {
 	case wake, sweep:
 		return false
 	case *rpc.Request:
-		return what.GetDescribe() == nil && what.GetDelete() == nil
+		return what.GetDescribe() == nil && what.GetInspect() == nil && what.GetDelete() == nil
 	}
 	return true
 }

@@ -272,6 +272,8 @@ func (r *room) answerAtOnce(req *rpc.Request) *rpc.Answer {
 		answer.Kind = &rpc.Answer_History{History: &rpc.History{Records: rpc.RecordsOf(kept)}}
 	case *rpc.Request_Subscribers:
 		answer.Kind = &rpc.Answer_Subscribers{Subscribers: r.listSubscribers()}
+	case *rpc.Request_Inspect:
+		answer.Kind = &rpc.Answer_Inspection{Inspection: r.inspect(k.Inspect)}
 	case *rpc.Request_Disconnect:
 		n := 0
 		if client := k.Disconnect.Client; client != "" {
