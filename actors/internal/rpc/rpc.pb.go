@@ -156,7 +156,7 @@ func (x Presence_Change) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Presence_Change.Descriptor instead.
 func (Presence_Change) EnumDescriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{34, 0}
+	return file_rpc_proto_rawDescGZIP(), []int{38, 0}
 }
 
 type Request struct {
@@ -175,6 +175,7 @@ type Request struct {
 	//	*Request_Admit
 	//	*Request_AskNode
 	//	*Request_Delete
+	//	*Request_Inspect
 	Kind          isRequest_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -323,6 +324,15 @@ func (x *Request) GetDelete() *DeleteRoom {
 	return nil
 }
 
+func (x *Request) GetInspect() *InspectRoom {
+	if x != nil {
+		if x, ok := x.Kind.(*Request_Inspect); ok {
+			return x.Inspect
+		}
+	}
+	return nil
+}
+
 type isRequest_Kind interface {
 	isRequest_Kind()
 }
@@ -371,6 +381,10 @@ type Request_Delete struct {
 	Delete *DeleteRoom `protobuf:"bytes,20,opt,name=delete,oneof"`
 }
 
+type Request_Inspect struct {
+	Inspect *InspectRoom `protobuf:"bytes,21,opt,name=inspect,oneof"`
+}
+
 func (*Request_Publish) isRequest_Kind() {}
 
 func (*Request_Call) isRequest_Kind() {}
@@ -393,6 +407,8 @@ func (*Request_AskNode) isRequest_Kind() {}
 
 func (*Request_Delete) isRequest_Kind() {}
 
+func (*Request_Inspect) isRequest_Kind() {}
+
 type Answer struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Code    Code                   `protobuf:"varint,1,opt,name=code,enum=parlor.rpc.Code" json:"code,omitempty"`
@@ -406,6 +422,7 @@ type Answer struct {
 	//	*Answer_Subscribers
 	//	*Answer_Disconnected
 	//	*Answer_Found
+	//	*Answer_Inspection
 	//	*Answer_NodeAnswer
 	Kind          isAnswer_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
@@ -526,6 +543,15 @@ func (x *Answer) GetFound() *FoundRoom {
 	return nil
 }
 
+func (x *Answer) GetInspection() *Inspection {
+	if x != nil {
+		if x, ok := x.Kind.(*Answer_Inspection); ok {
+			return x.Inspection
+		}
+	}
+	return nil
+}
+
 func (x *Answer) GetNodeAnswer() *NodeAnswer {
 	if x != nil {
 		if x, ok := x.Kind.(*Answer_NodeAnswer); ok {
@@ -567,6 +593,10 @@ type Answer_Found struct {
 	Found *FoundRoom `protobuf:"bytes,9,opt,name=found,oneof"`
 }
 
+type Answer_Inspection struct {
+	Inspection *Inspection `protobuf:"bytes,21,opt,name=inspection,oneof"`
+}
+
 type Answer_NodeAnswer struct {
 	NodeAnswer *NodeAnswer `protobuf:"bytes,30,opt,name=node_answer,json=nodeAnswer,oneof"`
 }
@@ -584,6 +614,8 @@ func (*Answer_Subscribers) isAnswer_Kind() {}
 func (*Answer_Disconnected) isAnswer_Kind() {}
 
 func (*Answer_Found) isAnswer_Kind() {}
+
+func (*Answer_Inspection) isAnswer_Kind() {}
 
 func (*Answer_NodeAnswer) isAnswer_Kind() {}
 
@@ -903,6 +935,7 @@ type Call struct {
 	Caller        string                 `protobuf:"bytes,8,opt,name=caller" json:"caller,omitempty"`                      // object id of the room that calls; empty for none
 	Hops          uint64                 `protobuf:"varint,9,opt,name=hops" json:"hops,omitempty"`                         // length of the chain of calls between rooms, including this one
 	KeyOwner      string                 `protobuf:"bytes,10,opt,name=key_owner,json=keyOwner" json:"key_owner,omitempty"` // as in Publish
+	Lasting       string                 `protobuf:"bytes,11,opt,name=lasting" json:"lasting,omitempty"`                   // of a stored call: the name under which the caller's code gets the answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1007,6 +1040,13 @@ func (x *Call) GetKeyOwner() string {
 	return ""
 }
 
+func (x *Call) GetLasting() string {
+	if x != nil {
+		return x.Lasting
+	}
+	return ""
+}
+
 // Reply is the answer to a call. It is also stored: see StoreReply.
 type Reply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1014,6 +1054,7 @@ type Reply struct {
 	Header        []*Field               `protobuf:"bytes,3,rep,name=header" json:"header,omitempty"`
 	Body          []byte                 `protobuf:"bytes,4,opt,name=body" json:"body,omitempty"`
 	Duplicate     bool                   `protobuf:"varint,5,opt,name=duplicate" json:"duplicate,omitempty"` // the key was known; the answer is the first call's
+	Refusal       *Refusal               `protobuf:"bytes,8,opt,name=refusal" json:"refusal,omitempty"`      // only in a stored reply: the code has refused the request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1074,6 +1115,13 @@ func (x *Reply) GetDuplicate() bool {
 		return x.Duplicate
 	}
 	return false
+}
+
+func (x *Reply) GetRefusal() *Refusal {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
 }
 
 type Field struct {
@@ -1617,6 +1665,287 @@ func (x *Description) GetAlarm() int64 {
 	return 0
 }
 
+// InspectRoom asks for what a room has. Package actors explains the fields.
+type InspectRoom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix" json:"prefix,omitempty"`
+	After         string                 `protobuf:"bytes,2,opt,name=after" json:"after,omitempty"`
+	Limit         int64                  `protobuf:"zigzag64,3,opt,name=limit" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InspectRoom) Reset() {
+	*x = InspectRoom{}
+	mi := &file_rpc_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InspectRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InspectRoom) ProtoMessage() {}
+
+func (x *InspectRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InspectRoom.ProtoReflect.Descriptor instead.
+func (*InspectRoom) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *InspectRoom) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *InspectRoom) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *InspectRoom) GetLimit() int64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+type Inspection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Description   *Description           `protobuf:"bytes,1,opt,name=description" json:"description,omitempty"`
+	Subscribers   *Subscribers           `protobuf:"bytes,2,opt,name=subscribers" json:"subscribers,omitempty"`
+	Values        []*Item                `protobuf:"bytes,3,rep,name=values" json:"values,omitempty"`
+	More          bool                   `protobuf:"varint,4,opt,name=more" json:"more,omitempty"`
+	Alarms        []*NamedAlarm          `protobuf:"bytes,5,rep,name=alarms" json:"alarms,omitempty"`
+	Work          []*NamedWork           `protobuf:"bytes,6,rep,name=work" json:"work,omitempty"`
+	Held          int64                  `protobuf:"zigzag64,7,opt,name=held" json:"held,omitempty"`
+	Calls         int64                  `protobuf:"zigzag64,8,opt,name=calls" json:"calls,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Inspection) Reset() {
+	*x = Inspection{}
+	mi := &file_rpc_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Inspection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Inspection) ProtoMessage() {}
+
+func (x *Inspection) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Inspection.ProtoReflect.Descriptor instead.
+func (*Inspection) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Inspection) GetDescription() *Description {
+	if x != nil {
+		return x.Description
+	}
+	return nil
+}
+
+func (x *Inspection) GetSubscribers() *Subscribers {
+	if x != nil {
+		return x.Subscribers
+	}
+	return nil
+}
+
+func (x *Inspection) GetValues() []*Item {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Inspection) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *Inspection) GetAlarms() []*NamedAlarm {
+	if x != nil {
+		return x.Alarms
+	}
+	return nil
+}
+
+func (x *Inspection) GetWork() []*NamedWork {
+	if x != nil {
+		return x.Work
+	}
+	return nil
+}
+
+func (x *Inspection) GetHeld() int64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *Inspection) GetCalls() int64 {
+	if x != nil {
+		return x.Calls
+	}
+	return 0
+}
+
+type NamedAlarm struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name" json:"name,omitempty"`
+	At            int64                  `protobuf:"zigzag64,2,opt,name=at" json:"at,omitempty"`       // Unix milliseconds
+	Every         int64                  `protobuf:"zigzag64,3,opt,name=every" json:"every,omitempty"` // milliseconds
+	Retry         uint32                 `protobuf:"varint,4,opt,name=retry" json:"retry,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedAlarm) Reset() {
+	*x = NamedAlarm{}
+	mi := &file_rpc_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedAlarm) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedAlarm) ProtoMessage() {}
+
+func (x *NamedAlarm) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedAlarm.ProtoReflect.Descriptor instead.
+func (*NamedAlarm) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *NamedAlarm) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NamedAlarm) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *NamedAlarm) GetEvery() int64 {
+	if x != nil {
+		return x.Every
+	}
+	return 0
+}
+
+func (x *NamedAlarm) GetRetry() uint32 {
+	if x != nil {
+		return x.Retry
+	}
+	return 0
+}
+
+type NamedWork struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name" json:"name,omitempty"`
+	Running       bool                   `protobuf:"varint,2,opt,name=running" json:"running,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedWork) Reset() {
+	*x = NamedWork{}
+	mi := &file_rpc_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedWork) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedWork) ProtoMessage() {}
+
+func (x *NamedWork) ProtoReflect() protoreflect.Message {
+	mi := &file_rpc_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedWork.ProtoReflect.Descriptor instead.
+func (*NamedWork) Descriptor() ([]byte, []int) {
+	return file_rpc_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *NamedWork) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NamedWork) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
 type ReadHistory struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1625,7 +1954,7 @@ type ReadHistory struct {
 
 func (x *ReadHistory) Reset() {
 	*x = ReadHistory{}
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1637,7 +1966,7 @@ func (x *ReadHistory) String() string {
 func (*ReadHistory) ProtoMessage() {}
 
 func (x *ReadHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[17]
+	mi := &file_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1650,7 +1979,7 @@ func (x *ReadHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistory.ProtoReflect.Descriptor instead.
 func (*ReadHistory) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{17}
+	return file_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 type History struct {
@@ -1662,7 +1991,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1674,7 +2003,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[18]
+	mi := &file_rpc_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1687,7 +2016,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{18}
+	return file_rpc_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *History) GetRecords() []*Record {
@@ -1705,7 +2034,7 @@ type ListSubscribers struct {
 
 func (x *ListSubscribers) Reset() {
 	*x = ListSubscribers{}
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +2046,7 @@ func (x *ListSubscribers) String() string {
 func (*ListSubscribers) ProtoMessage() {}
 
 func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[19]
+	mi := &file_rpc_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +2059,7 @@ func (x *ListSubscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubscribers.ProtoReflect.Descriptor instead.
 func (*ListSubscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{19}
+	return file_rpc_proto_rawDescGZIP(), []int{23}
 }
 
 type Subscribers struct {
@@ -1743,7 +2072,7 @@ type Subscribers struct {
 
 func (x *Subscribers) Reset() {
 	*x = Subscribers{}
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1755,7 +2084,7 @@ func (x *Subscribers) String() string {
 func (*Subscribers) ProtoMessage() {}
 
 func (x *Subscribers) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[20]
+	mi := &file_rpc_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1768,7 +2097,7 @@ func (x *Subscribers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribers.ProtoReflect.Descriptor instead.
 func (*Subscribers) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{20}
+	return file_rpc_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Subscribers) GetSubscribers() []*Subscriber {
@@ -1795,7 +2124,7 @@ type Disconnect struct {
 
 func (x *Disconnect) Reset() {
 	*x = Disconnect{}
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +2136,7 @@ func (x *Disconnect) String() string {
 func (*Disconnect) ProtoMessage() {}
 
 func (x *Disconnect) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[21]
+	mi := &file_rpc_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +2149,7 @@ func (x *Disconnect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnect.ProtoReflect.Descriptor instead.
 func (*Disconnect) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{21}
+	return file_rpc_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Disconnect) GetClient() string {
@@ -1839,7 +2168,7 @@ type Disconnected struct {
 
 func (x *Disconnected) Reset() {
 	*x = Disconnected{}
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +2180,7 @@ func (x *Disconnected) String() string {
 func (*Disconnected) ProtoMessage() {}
 
 func (x *Disconnected) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[22]
+	mi := &file_rpc_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +2193,7 @@ func (x *Disconnected) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disconnected.ProtoReflect.Descriptor instead.
 func (*Disconnected) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{22}
+	return file_rpc_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Disconnected) GetStreams() int64 {
@@ -1889,7 +2218,7 @@ type FromHub struct {
 
 func (x *FromHub) Reset() {
 	*x = FromHub{}
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +2230,7 @@ func (x *FromHub) String() string {
 func (*FromHub) ProtoMessage() {}
 
 func (x *FromHub) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[23]
+	mi := &file_rpc_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2243,7 @@ func (x *FromHub) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromHub.ProtoReflect.Descriptor instead.
 func (*FromHub) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{23}
+	return file_rpc_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FromHub) GetRoom() *RoomKey {
@@ -1993,7 +2322,7 @@ type Attach struct {
 
 func (x *Attach) Reset() {
 	*x = Attach{}
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2334,7 @@ func (x *Attach) String() string {
 func (*Attach) ProtoMessage() {}
 
 func (x *Attach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[24]
+	mi := &file_rpc_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2347,7 @@ func (x *Attach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attach.ProtoReflect.Descriptor instead.
 func (*Attach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{24}
+	return file_rpc_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Attach) GetHave() *Position {
@@ -2050,7 +2379,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2062,7 +2391,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[25]
+	mi := &file_rpc_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2075,7 +2404,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{25}
+	return file_rpc_proto_rawDescGZIP(), []int{29}
 }
 
 // StreamChanges reports which streams were opened and closed at the node.
@@ -2092,7 +2421,7 @@ type StreamChanges struct {
 
 func (x *StreamChanges) Reset() {
 	*x = StreamChanges{}
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2433,7 @@ func (x *StreamChanges) String() string {
 func (*StreamChanges) ProtoMessage() {}
 
 func (x *StreamChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[26]
+	mi := &file_rpc_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2446,7 @@ func (x *StreamChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamChanges.ProtoReflect.Descriptor instead.
 func (*StreamChanges) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{26}
+	return file_rpc_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StreamChanges) GetJoins() []*Subscriber {
@@ -2174,7 +2503,7 @@ type FromOwner struct {
 
 func (x *FromOwner) Reset() {
 	*x = FromOwner{}
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2186,7 +2515,7 @@ func (x *FromOwner) String() string {
 func (*FromOwner) ProtoMessage() {}
 
 func (x *FromOwner) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[27]
+	mi := &file_rpc_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2199,7 +2528,7 @@ func (x *FromOwner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromOwner.ProtoReflect.Descriptor instead.
 func (*FromOwner) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{27}
+	return file_rpc_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FromOwner) GetRoom() *RoomKey {
@@ -2338,7 +2667,7 @@ type Attached struct {
 
 func (x *Attached) Reset() {
 	*x = Attached{}
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2350,7 +2679,7 @@ func (x *Attached) String() string {
 func (*Attached) ProtoMessage() {}
 
 func (x *Attached) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[28]
+	mi := &file_rpc_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2363,7 +2692,7 @@ func (x *Attached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attached.ProtoReflect.Descriptor instead.
 func (*Attached) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{28}
+	return file_rpc_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Attached) GetLineage() []*Span {
@@ -2411,7 +2740,7 @@ type Messages struct {
 
 func (x *Messages) Reset() {
 	*x = Messages{}
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2423,7 +2752,7 @@ func (x *Messages) String() string {
 func (*Messages) ProtoMessage() {}
 
 func (x *Messages) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[29]
+	mi := &file_rpc_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2436,7 +2765,7 @@ func (x *Messages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Messages.ProtoReflect.Descriptor instead.
 func (*Messages) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{29}
+	return file_rpc_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Messages) GetRecords() []*Record {
@@ -2458,7 +2787,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2799,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[30]
+	mi := &file_rpc_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2812,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{30}
+	return file_rpc_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Erase) GetThrough() uint64 {
@@ -2519,7 +2848,7 @@ type Transient struct {
 
 func (x *Transient) Reset() {
 	*x = Transient{}
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2860,7 @@ func (x *Transient) String() string {
 func (*Transient) ProtoMessage() {}
 
 func (x *Transient) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[31]
+	mi := &file_rpc_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2873,7 @@ func (x *Transient) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transient.ProtoReflect.Descriptor instead.
 func (*Transient) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{31}
+	return file_rpc_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Transient) GetEvent() string {
@@ -2582,7 +2911,7 @@ type CloseStreams struct {
 
 func (x *CloseStreams) Reset() {
 	*x = CloseStreams{}
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2594,7 +2923,7 @@ func (x *CloseStreams) String() string {
 func (*CloseStreams) ProtoMessage() {}
 
 func (x *CloseStreams) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[32]
+	mi := &file_rpc_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2607,7 +2936,7 @@ func (x *CloseStreams) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseStreams.ProtoReflect.Descriptor instead.
 func (*CloseStreams) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{32}
+	return file_rpc_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CloseStreams) GetTo() *Recipients {
@@ -2659,7 +2988,7 @@ type Recipients struct {
 
 func (x *Recipients) Reset() {
 	*x = Recipients{}
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2671,7 +3000,7 @@ func (x *Recipients) String() string {
 func (*Recipients) ProtoMessage() {}
 
 func (x *Recipients) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[33]
+	mi := &file_rpc_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2684,7 +3013,7 @@ func (x *Recipients) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recipients.ProtoReflect.Descriptor instead.
 func (*Recipients) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{33}
+	return file_rpc_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Recipients) GetClient() string {
@@ -2735,7 +3064,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +3076,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[34]
+	mi := &file_rpc_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +3089,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{34}
+	return file_rpc_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Presence) GetChange() Presence_Change {
@@ -2800,7 +3129,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +3141,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[35]
+	mi := &file_rpc_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +3154,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{35}
+	return file_rpc_proto_rawDescGZIP(), []int{39}
 }
 
 type ToReplica struct {
@@ -2844,7 +3173,7 @@ type ToReplica struct {
 
 func (x *ToReplica) Reset() {
 	*x = ToReplica{}
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2856,7 +3185,7 @@ func (x *ToReplica) String() string {
 func (*ToReplica) ProtoMessage() {}
 
 func (x *ToReplica) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[36]
+	mi := &file_rpc_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2869,7 +3198,7 @@ func (x *ToReplica) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToReplica.ProtoReflect.Descriptor instead.
 func (*ToReplica) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{36}
+	return file_rpc_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ToReplica) GetKind() isToReplica_Kind {
@@ -2986,7 +3315,7 @@ type Replicate struct {
 
 func (x *Replicate) Reset() {
 	*x = Replicate{}
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2998,7 +3327,7 @@ func (x *Replicate) String() string {
 func (*Replicate) ProtoMessage() {}
 
 func (x *Replicate) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[37]
+	mi := &file_rpc_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3011,7 +3340,7 @@ func (x *Replicate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replicate.ProtoReflect.Descriptor instead.
 func (*Replicate) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{37}
+	return file_rpc_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Replicate) GetRoom() *RoomKey {
@@ -3261,7 +3590,7 @@ type Ballot struct {
 
 func (x *Ballot) Reset() {
 	*x = Ballot{}
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3273,7 +3602,7 @@ func (x *Ballot) String() string {
 func (*Ballot) ProtoMessage() {}
 
 func (x *Ballot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[38]
+	mi := &file_rpc_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3286,7 +3615,7 @@ func (x *Ballot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ballot.ProtoReflect.Descriptor instead.
 func (*Ballot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{38}
+	return file_rpc_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Ballot) GetEpoch() uint64 {
@@ -3326,7 +3655,7 @@ type Prepare struct {
 
 func (x *Prepare) Reset() {
 	*x = Prepare{}
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3338,7 +3667,7 @@ func (x *Prepare) String() string {
 func (*Prepare) ProtoMessage() {}
 
 func (x *Prepare) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[39]
+	mi := &file_rpc_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3351,7 +3680,7 @@ func (x *Prepare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
 func (*Prepare) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{39}
+	return file_rpc_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Prepare) GetPeek() bool {
@@ -3379,7 +3708,7 @@ type Promise struct {
 
 func (x *Promise) Reset() {
 	*x = Promise{}
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3720,7 @@ func (x *Promise) String() string {
 func (*Promise) ProtoMessage() {}
 
 func (x *Promise) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[40]
+	mi := &file_rpc_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3733,7 @@ func (x *Promise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Promise.ProtoReflect.Descriptor instead.
 func (*Promise) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{40}
+	return file_rpc_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Promise) GetLife() uint64 {
@@ -3487,7 +3816,7 @@ type Refuse struct {
 
 func (x *Refuse) Reset() {
 	*x = Refuse{}
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3499,7 +3828,7 @@ func (x *Refuse) String() string {
 func (*Refuse) ProtoMessage() {}
 
 func (x *Refuse) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[41]
+	mi := &file_rpc_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3512,7 +3841,7 @@ func (x *Refuse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refuse.ProtoReflect.Descriptor instead.
 func (*Refuse) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{41}
+	return file_rpc_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Refuse) GetPromised() uint64 {
@@ -3539,7 +3868,7 @@ type Fetch struct {
 
 func (x *Fetch) Reset() {
 	*x = Fetch{}
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3880,7 @@ func (x *Fetch) String() string {
 func (*Fetch) ProtoMessage() {}
 
 func (x *Fetch) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[42]
+	mi := &file_rpc_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3893,7 @@ func (x *Fetch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetch.ProtoReflect.Descriptor instead.
 func (*Fetch) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{42}
+	return file_rpc_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Fetch) GetAccepted() uint64 {
@@ -3594,7 +3923,7 @@ type Fetched struct {
 
 func (x *Fetched) Reset() {
 	*x = Fetched{}
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +3935,7 @@ func (x *Fetched) String() string {
 func (*Fetched) ProtoMessage() {}
 
 func (x *Fetched) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[43]
+	mi := &file_rpc_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +3948,7 @@ func (x *Fetched) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fetched.ProtoReflect.Descriptor instead.
 func (*Fetched) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{43}
+	return file_rpc_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Fetched) GetAccepted() uint64 {
@@ -3670,7 +3999,7 @@ type Sync struct {
 
 func (x *Sync) Reset() {
 	*x = Sync{}
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3682,7 +4011,7 @@ func (x *Sync) String() string {
 func (*Sync) ProtoMessage() {}
 
 func (x *Sync) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[44]
+	mi := &file_rpc_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3695,7 +4024,7 @@ func (x *Sync) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sync.ProtoReflect.Descriptor instead.
 func (*Sync) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{44}
+	return file_rpc_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Sync) GetBirth() uint64 {
@@ -3743,7 +4072,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +4084,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[45]
+	mi := &file_rpc_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +4097,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{45}
+	return file_rpc_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Append) GetFirst() uint64 {
@@ -3795,7 +4124,7 @@ type Ack struct {
 
 func (x *Ack) Reset() {
 	*x = Ack{}
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3807,7 +4136,7 @@ func (x *Ack) String() string {
 func (*Ack) ProtoMessage() {}
 
 func (x *Ack) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[46]
+	mi := &file_rpc_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3820,7 +4149,7 @@ func (x *Ack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ack.ProtoReflect.Descriptor instead.
 func (*Ack) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{46}
+	return file_rpc_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Ack) GetLife() uint64 {
@@ -3848,7 +4177,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3860,7 +4189,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[47]
+	mi := &file_rpc_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3873,7 +4202,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{47}
+	return file_rpc_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Behind) GetLife() uint64 {
@@ -3906,7 +4235,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3918,7 +4247,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[48]
+	mi := &file_rpc_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3931,7 +4260,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{48}
+	return file_rpc_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Check) GetRound() uint64 {
@@ -3951,7 +4280,7 @@ type Checked struct {
 
 func (x *Checked) Reset() {
 	*x = Checked{}
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3963,7 +4292,7 @@ func (x *Checked) String() string {
 func (*Checked) ProtoMessage() {}
 
 func (x *Checked) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[49]
+	mi := &file_rpc_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3976,7 +4305,7 @@ func (x *Checked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checked.ProtoReflect.Descriptor instead.
 func (*Checked) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{49}
+	return file_rpc_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Checked) GetLife() uint64 {
@@ -4002,7 +4331,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4343,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[50]
+	mi := &file_rpc_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4356,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{50}
+	return file_rpc_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Forget) GetTurn() uint64 {
@@ -4045,7 +4374,7 @@ type Forgot struct {
 
 func (x *Forgot) Reset() {
 	*x = Forgot{}
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4386,7 @@ func (x *Forgot) String() string {
 func (*Forgot) ProtoMessage() {}
 
 func (x *Forgot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[51]
+	mi := &file_rpc_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4399,7 @@ func (x *Forgot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forgot.ProtoReflect.Descriptor instead.
 func (*Forgot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{51}
+	return file_rpc_proto_rawDescGZIP(), []int{55}
 }
 
 type Transfer struct {
@@ -4086,7 +4415,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4098,7 +4427,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[52]
+	mi := &file_rpc_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4111,7 +4440,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{52}
+	return file_rpc_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Transfer) GetAccepted() uint64 {
@@ -4160,7 +4489,7 @@ type Adopt struct {
 
 func (x *Adopt) Reset() {
 	*x = Adopt{}
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4172,7 +4501,7 @@ func (x *Adopt) String() string {
 func (*Adopt) ProtoMessage() {}
 
 func (x *Adopt) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[53]
+	mi := &file_rpc_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4185,7 +4514,7 @@ func (x *Adopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopt.ProtoReflect.Descriptor instead.
 func (*Adopt) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{53}
+	return file_rpc_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Adopt) GetRing() uint64 {
@@ -4212,7 +4541,7 @@ type Adopted struct {
 
 func (x *Adopted) Reset() {
 	*x = Adopted{}
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4224,7 +4553,7 @@ func (x *Adopted) String() string {
 func (*Adopted) ProtoMessage() {}
 
 func (x *Adopted) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[54]
+	mi := &file_rpc_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4237,7 +4566,7 @@ func (x *Adopted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Adopted.ProtoReflect.Descriptor instead.
 func (*Adopted) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{54}
+	return file_rpc_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Adopted) GetRing() uint64 {
@@ -4269,7 +4598,7 @@ type Pull struct {
 
 func (x *Pull) Reset() {
 	*x = Pull{}
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4281,7 +4610,7 @@ func (x *Pull) String() string {
 func (*Pull) ProtoMessage() {}
 
 func (x *Pull) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[55]
+	mi := &file_rpc_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4294,7 +4623,7 @@ func (x *Pull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pull.ProtoReflect.Descriptor instead.
 func (*Pull) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{55}
+	return file_rpc_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Pull) GetRing() uint64 {
@@ -4352,7 +4681,7 @@ type Pulled struct {
 
 func (x *Pulled) Reset() {
 	*x = Pulled{}
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4364,7 +4693,7 @@ func (x *Pulled) String() string {
 func (*Pulled) ProtoMessage() {}
 
 func (x *Pulled) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[56]
+	mi := &file_rpc_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4377,7 +4706,7 @@ func (x *Pulled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pulled.ProtoReflect.Descriptor instead.
 func (*Pulled) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{56}
+	return file_rpc_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Pulled) GetRing() uint64 {
@@ -4427,7 +4756,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4768,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[57]
+	mi := &file_rpc_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4781,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{57}
+	return file_rpc_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Contact) GetHears() bool {
@@ -4493,7 +4822,7 @@ type RoomKey struct {
 
 func (x *RoomKey) Reset() {
 	*x = RoomKey{}
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4505,7 +4834,7 @@ func (x *RoomKey) String() string {
 func (*RoomKey) ProtoMessage() {}
 
 func (x *RoomKey) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[58]
+	mi := &file_rpc_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4518,7 +4847,7 @@ func (x *RoomKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomKey.ProtoReflect.Descriptor instead.
 func (*RoomKey) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{58}
+	return file_rpc_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RoomKey) GetKind() string {
@@ -4545,7 +4874,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4557,7 +4886,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[59]
+	mi := &file_rpc_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4570,7 +4899,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{59}
+	return file_rpc_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Position) GetEpoch() uint64 {
@@ -4597,7 +4926,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4609,7 +4938,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[60]
+	mi := &file_rpc_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4622,7 +4951,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{60}
+	return file_rpc_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Span) GetEpoch() uint64 {
@@ -4645,14 +4974,16 @@ type Subscriber struct {
 	Client        string                 `protobuf:"bytes,2,opt,name=client" json:"client,omitempty"`
 	Since         int64                  `protobuf:"zigzag64,3,opt,name=since" json:"since,omitempty"` // Unix milliseconds
 	User          string                 `protobuf:"bytes,4,opt,name=user" json:"user,omitempty"`
-	Node          string                 `protobuf:"bytes,5,opt,name=node" json:"node,omitempty"` // that has the stream; empty: the sender
+	Node          string                 `protobuf:"bytes,5,opt,name=node" json:"node,omitempty"`     // that has the stream; empty: the sender
+	Query         string                 `protobuf:"bytes,6,opt,name=query" json:"query,omitempty"`   // of its request; only for rooms whose code is told about new streams
+	Claims        string                 `protobuf:"bytes,7,opt,name=claims" json:"claims,omitempty"` // of its token, as JSON; likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4664,7 +4995,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[61]
+	mi := &file_rpc_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4677,7 +5008,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{61}
+	return file_rpc_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Subscriber) GetId() uint64 {
@@ -4715,6 +5046,20 @@ func (x *Subscriber) GetNode() string {
 	return ""
 }
 
+func (x *Subscriber) GetQuery() string {
+	if x != nil {
+		return x.Query
+	}
+	return ""
+}
+
+func (x *Subscriber) GetClaims() string {
+	if x != nil {
+		return x.Claims
+	}
+	return ""
+}
+
 type Record struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch" json:"epoch,omitempty"`
@@ -4728,7 +5073,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4740,7 +5085,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[62]
+	mi := &file_rpc_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4753,7 +5098,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{62}
+	return file_rpc_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Record) GetEpoch() uint64 {
@@ -4803,7 +5148,7 @@ type Turn struct {
 
 func (x *Turn) Reset() {
 	*x = Turn{}
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4815,7 +5160,7 @@ func (x *Turn) String() string {
 func (*Turn) ProtoMessage() {}
 
 func (x *Turn) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[63]
+	mi := &file_rpc_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4828,7 +5173,7 @@ func (x *Turn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turn.ProtoReflect.Descriptor instead.
 func (*Turn) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{63}
+	return file_rpc_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Turn) GetRecords() []*Record {
@@ -4875,7 +5220,7 @@ type KeyEntry struct {
 
 func (x *KeyEntry) Reset() {
 	*x = KeyEntry{}
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4887,7 +5232,7 @@ func (x *KeyEntry) String() string {
 func (*KeyEntry) ProtoMessage() {}
 
 func (x *KeyEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[64]
+	mi := &file_rpc_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4900,7 +5245,7 @@ func (x *KeyEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyEntry.ProtoReflect.Descriptor instead.
 func (*KeyEntry) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{64}
+	return file_rpc_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *KeyEntry) GetSlot() uint32 {
@@ -4971,7 +5316,7 @@ type StorageChange struct {
 
 func (x *StorageChange) Reset() {
 	*x = StorageChange{}
-	mi := &file_rpc_proto_msgTypes[65]
+	mi := &file_rpc_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4983,7 +5328,7 @@ func (x *StorageChange) String() string {
 func (*StorageChange) ProtoMessage() {}
 
 func (x *StorageChange) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[65]
+	mi := &file_rpc_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4996,7 +5341,7 @@ func (x *StorageChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StorageChange.ProtoReflect.Descriptor instead.
 func (*StorageChange) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{65}
+	return file_rpc_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *StorageChange) GetClear() bool {
@@ -5037,7 +5382,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_rpc_proto_msgTypes[66]
+	mi := &file_rpc_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5049,7 +5394,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[66]
+	mi := &file_rpc_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5062,7 +5407,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{66}
+	return file_rpc_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Item) GetKey() string {
@@ -5089,7 +5434,7 @@ type Alarm struct {
 
 func (x *Alarm) Reset() {
 	*x = Alarm{}
-	mi := &file_rpc_proto_msgTypes[67]
+	mi := &file_rpc_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5101,7 +5446,7 @@ func (x *Alarm) String() string {
 func (*Alarm) ProtoMessage() {}
 
 func (x *Alarm) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[67]
+	mi := &file_rpc_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5114,7 +5459,7 @@ func (x *Alarm) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Alarm.ProtoReflect.Descriptor instead.
 func (*Alarm) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{67}
+	return file_rpc_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Alarm) GetAt() int64 {
@@ -5149,7 +5494,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_rpc_proto_msgTypes[68]
+	mi := &file_rpc_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5161,7 +5506,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[68]
+	mi := &file_rpc_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5174,7 +5519,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{68}
+	return file_rpc_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Snapshot) GetTurn() uint64 {
@@ -5256,7 +5601,7 @@ type Items struct {
 
 func (x *Items) Reset() {
 	*x = Items{}
-	mi := &file_rpc_proto_msgTypes[69]
+	mi := &file_rpc_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5268,7 +5613,7 @@ func (x *Items) String() string {
 func (*Items) ProtoMessage() {}
 
 func (x *Items) ProtoReflect() protoreflect.Message {
-	mi := &file_rpc_proto_msgTypes[69]
+	mi := &file_rpc_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5281,7 +5626,7 @@ func (x *Items) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Items.ProtoReflect.Descriptor instead.
 func (*Items) Descriptor() ([]byte, []int) {
-	return file_rpc_proto_rawDescGZIP(), []int{69}
+	return file_rpc_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Items) GetItems() []*Item {
@@ -5296,7 +5641,7 @@ var File_rpc_proto protoreflect.FileDescriptor
 const file_rpc_proto_rawDesc = "" +
 	"\n" +
 	"\trpc.proto\x12\n" +
-	"parlor.rpc\"\xe8\x04\n" +
+	"parlor.rpc\"\x9d\x05\n" +
 	"\aRequest\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12/\n" +
 	"\apublish\x18\x02 \x01(\v2\x13.parlor.rpc.PublishH\x00R\apublish\x12&\n" +
@@ -5312,8 +5657,9 @@ const file_rpc_proto_rawDesc = "" +
 	"\x05admit\x18\n" +
 	" \x01(\v2\x11.parlor.rpc.AdmitH\x00R\x05admit\x120\n" +
 	"\bask_node\x18\x1e \x01(\v2\x13.parlor.rpc.AskNodeH\x00R\aaskNode\x120\n" +
-	"\x06delete\x18\x14 \x01(\v2\x16.parlor.rpc.DeleteRoomH\x00R\x06deleteB\x06\n" +
-	"\x04kind\"\x96\x04\n" +
+	"\x06delete\x18\x14 \x01(\v2\x16.parlor.rpc.DeleteRoomH\x00R\x06delete\x123\n" +
+	"\ainspect\x18\x15 \x01(\v2\x17.parlor.rpc.InspectRoomH\x00R\ainspectB\x06\n" +
+	"\x04kind\"\xd0\x04\n" +
 	"\x06Answer\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.parlor.rpc.CodeR\x04code\x12-\n" +
 	"\arefusal\x18\x02 \x01(\v2\x13.parlor.rpc.RefusalR\arefusal\x12/\n" +
@@ -5323,7 +5669,10 @@ const file_rpc_proto_rawDesc = "" +
 	"\ahistory\x18\x06 \x01(\v2\x13.parlor.rpc.HistoryH\x00R\ahistory\x12;\n" +
 	"\vsubscribers\x18\a \x01(\v2\x17.parlor.rpc.SubscribersH\x00R\vsubscribers\x12>\n" +
 	"\fdisconnected\x18\b \x01(\v2\x18.parlor.rpc.DisconnectedH\x00R\fdisconnected\x12-\n" +
-	"\x05found\x18\t \x01(\v2\x15.parlor.rpc.FoundRoomH\x00R\x05found\x129\n" +
+	"\x05found\x18\t \x01(\v2\x15.parlor.rpc.FoundRoomH\x00R\x05found\x128\n" +
+	"\n" +
+	"inspection\x18\x15 \x01(\v2\x16.parlor.rpc.InspectionH\x00R\n" +
+	"inspection\x129\n" +
 	"\vnode_answer\x18\x1e \x01(\v2\x16.parlor.rpc.NodeAnswerH\x00R\n" +
 	"nodeAnswerB\x06\n" +
 	"\x04kind\"S\n" +
@@ -5356,7 +5705,7 @@ const file_rpc_proto_rawDesc = "" +
 	"\vsubscribers\x18\x06 \x01(\x12R\vsubscribers\x12\x1c\n" +
 	"\tduplicate\x18\a \x01(\bR\tduplicate\x12\x16\n" +
 	"\x06answer\x18\b \x01(\fR\x06answer\x12\x18\n" +
-	"\adropped\x18\t \x01(\bR\adropped\"\x8f\x02\n" +
+	"\adropped\x18\t \x01(\bR\adropped\"\xa9\x02\n" +
 	"\x04Call\x12'\n" +
 	"\x04room\x18\x01 \x01(\v2\x13.parlor.rpc.RoomKeyR\x04room\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x16\n" +
@@ -5368,12 +5717,14 @@ const file_rpc_proto_rawDesc = "" +
 	"\x06caller\x18\b \x01(\tR\x06caller\x12\x12\n" +
 	"\x04hops\x18\t \x01(\x04R\x04hops\x12\x1b\n" +
 	"\tkey_owner\x18\n" +
-	" \x01(\tR\bkeyOwner\"\x8e\x01\n" +
+	" \x01(\tR\bkeyOwner\x12\x18\n" +
+	"\alasting\x18\v \x01(\tR\alasting\"\xbd\x01\n" +
 	"\x05Reply\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\rR\x06status\x12)\n" +
 	"\x06header\x18\x03 \x03(\v2\x11.parlor.rpc.FieldR\x06header\x12\x12\n" +
 	"\x04body\x18\x04 \x01(\fR\x04body\x12\x1c\n" +
-	"\tduplicate\x18\x05 \x01(\bR\tduplicateJ\x04\b\x01\x10\x02J\x04\b\x06\x10\aJ\x04\b\a\x10\b\"1\n" +
+	"\tduplicate\x18\x05 \x01(\bR\tduplicate\x12-\n" +
+	"\arefusal\x18\b \x01(\v2\x13.parlor.rpc.RefusalR\arefusalJ\x04\b\x01\x10\x02J\x04\b\x06\x10\aJ\x04\b\a\x10\b\"1\n" +
 	"\x05Field\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"U\n" +
@@ -5412,7 +5763,30 @@ const file_rpc_proto_rawDesc = "" +
 	"\x05items\x18\b \x01(\x04R\x05items\x12\x14\n" +
 	"\x05bytes\x18\t \x01(\x04R\x05bytes\x12\x14\n" +
 	"\x05alarm\x18\n" +
-	" \x01(\x12R\x05alarm\"\r\n" +
+	" \x01(\x12R\x05alarm\"Q\n" +
+	"\vInspectRoom\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\x12R\x05limit\"\xc5\x02\n" +
+	"\n" +
+	"Inspection\x129\n" +
+	"\vdescription\x18\x01 \x01(\v2\x17.parlor.rpc.DescriptionR\vdescription\x129\n" +
+	"\vsubscribers\x18\x02 \x01(\v2\x17.parlor.rpc.SubscribersR\vsubscribers\x12(\n" +
+	"\x06values\x18\x03 \x03(\v2\x10.parlor.rpc.ItemR\x06values\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12.\n" +
+	"\x06alarms\x18\x05 \x03(\v2\x16.parlor.rpc.NamedAlarmR\x06alarms\x12)\n" +
+	"\x04work\x18\x06 \x03(\v2\x15.parlor.rpc.NamedWorkR\x04work\x12\x12\n" +
+	"\x04held\x18\a \x01(\x12R\x04held\x12\x14\n" +
+	"\x05calls\x18\b \x01(\x12R\x05calls\"\\\n" +
+	"\n" +
+	"NamedAlarm\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x12R\x02at\x12\x14\n" +
+	"\x05every\x18\x03 \x01(\x12R\x05every\x12\x14\n" +
+	"\x05retry\x18\x04 \x01(\rR\x05retry\"9\n" +
+	"\tNamedWork\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\arunning\x18\x02 \x01(\bR\arunning\"\r\n" +
 	"\vReadHistory\"7\n" +
 	"\aHistory\x12,\n" +
 	"\arecords\x18\x01 \x03(\v2\x12.parlor.rpc.RecordR\arecords\"\x11\n" +
@@ -5615,14 +5989,16 @@ const file_rpc_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"2\n" +
 	"\x04Span\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
-	"\x05first\x18\x02 \x01(\x04R\x05first\"r\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\"\xa0\x01\n" +
 	"\n" +
 	"Subscriber\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06client\x18\x02 \x01(\tR\x06client\x12\x14\n" +
 	"\x05since\x18\x03 \x01(\x12R\x05since\x12\x12\n" +
 	"\x04user\x18\x04 \x01(\tR\x04user\x12\x12\n" +
-	"\x04node\x18\x05 \x01(\tR\x04node\"n\n" +
+	"\x04node\x18\x05 \x01(\tR\x04node\x12\x14\n" +
+	"\x05query\x18\x06 \x01(\tR\x05query\x12\x16\n" +
+	"\x06claims\x18\a \x01(\tR\x06claims\"n\n" +
 	"\x06Record\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -5702,7 +6078,7 @@ func file_rpc_proto_rawDescGZIP() []byte {
 }
 
 var file_rpc_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_rpc_proto_goTypes = []any{
 	(Code)(0),               // 0: parlor.rpc.Code
 	(Presence_Change)(0),    // 1: parlor.rpc.Presence.Change
@@ -5723,165 +6099,177 @@ var file_rpc_proto_goTypes = []any{
 	(*NodeAnswer)(nil),      // 16: parlor.rpc.NodeAnswer
 	(*DescribeRoom)(nil),    // 17: parlor.rpc.DescribeRoom
 	(*Description)(nil),     // 18: parlor.rpc.Description
-	(*ReadHistory)(nil),     // 19: parlor.rpc.ReadHistory
-	(*History)(nil),         // 20: parlor.rpc.History
-	(*ListSubscribers)(nil), // 21: parlor.rpc.ListSubscribers
-	(*Subscribers)(nil),     // 22: parlor.rpc.Subscribers
-	(*Disconnect)(nil),      // 23: parlor.rpc.Disconnect
-	(*Disconnected)(nil),    // 24: parlor.rpc.Disconnected
-	(*FromHub)(nil),         // 25: parlor.rpc.FromHub
-	(*Attach)(nil),          // 26: parlor.rpc.Attach
-	(*Detach)(nil),          // 27: parlor.rpc.Detach
-	(*StreamChanges)(nil),   // 28: parlor.rpc.StreamChanges
-	(*FromOwner)(nil),       // 29: parlor.rpc.FromOwner
-	(*Attached)(nil),        // 30: parlor.rpc.Attached
-	(*Messages)(nil),        // 31: parlor.rpc.Messages
-	(*Erase)(nil),           // 32: parlor.rpc.Erase
-	(*Transient)(nil),       // 33: parlor.rpc.Transient
-	(*CloseStreams)(nil),    // 34: parlor.rpc.CloseStreams
-	(*Recipients)(nil),      // 35: parlor.rpc.Recipients
-	(*Presence)(nil),        // 36: parlor.rpc.Presence
-	(*Lost)(nil),            // 37: parlor.rpc.Lost
-	(*ToReplica)(nil),       // 38: parlor.rpc.ToReplica
-	(*Replicate)(nil),       // 39: parlor.rpc.Replicate
-	(*Ballot)(nil),          // 40: parlor.rpc.Ballot
-	(*Prepare)(nil),         // 41: parlor.rpc.Prepare
-	(*Promise)(nil),         // 42: parlor.rpc.Promise
-	(*Refuse)(nil),          // 43: parlor.rpc.Refuse
-	(*Fetch)(nil),           // 44: parlor.rpc.Fetch
-	(*Fetched)(nil),         // 45: parlor.rpc.Fetched
-	(*Sync)(nil),            // 46: parlor.rpc.Sync
-	(*Append)(nil),          // 47: parlor.rpc.Append
-	(*Ack)(nil),             // 48: parlor.rpc.Ack
-	(*Behind)(nil),          // 49: parlor.rpc.Behind
-	(*Check)(nil),           // 50: parlor.rpc.Check
-	(*Checked)(nil),         // 51: parlor.rpc.Checked
-	(*Forget)(nil),          // 52: parlor.rpc.Forget
-	(*Forgot)(nil),          // 53: parlor.rpc.Forgot
-	(*Transfer)(nil),        // 54: parlor.rpc.Transfer
-	(*Adopt)(nil),           // 55: parlor.rpc.Adopt
-	(*Adopted)(nil),         // 56: parlor.rpc.Adopted
-	(*Pull)(nil),            // 57: parlor.rpc.Pull
-	(*Pulled)(nil),          // 58: parlor.rpc.Pulled
-	(*Contact)(nil),         // 59: parlor.rpc.Contact
-	(*RoomKey)(nil),         // 60: parlor.rpc.RoomKey
-	(*Position)(nil),        // 61: parlor.rpc.Position
-	(*Span)(nil),            // 62: parlor.rpc.Span
-	(*Subscriber)(nil),      // 63: parlor.rpc.Subscriber
-	(*Record)(nil),          // 64: parlor.rpc.Record
-	(*Turn)(nil),            // 65: parlor.rpc.Turn
-	(*KeyEntry)(nil),        // 66: parlor.rpc.KeyEntry
-	(*StorageChange)(nil),   // 67: parlor.rpc.StorageChange
-	(*Item)(nil),            // 68: parlor.rpc.Item
-	(*Alarm)(nil),           // 69: parlor.rpc.Alarm
-	(*Snapshot)(nil),        // 70: parlor.rpc.Snapshot
-	(*Items)(nil),           // 71: parlor.rpc.Items
+	(*InspectRoom)(nil),     // 19: parlor.rpc.InspectRoom
+	(*Inspection)(nil),      // 20: parlor.rpc.Inspection
+	(*NamedAlarm)(nil),      // 21: parlor.rpc.NamedAlarm
+	(*NamedWork)(nil),       // 22: parlor.rpc.NamedWork
+	(*ReadHistory)(nil),     // 23: parlor.rpc.ReadHistory
+	(*History)(nil),         // 24: parlor.rpc.History
+	(*ListSubscribers)(nil), // 25: parlor.rpc.ListSubscribers
+	(*Subscribers)(nil),     // 26: parlor.rpc.Subscribers
+	(*Disconnect)(nil),      // 27: parlor.rpc.Disconnect
+	(*Disconnected)(nil),    // 28: parlor.rpc.Disconnected
+	(*FromHub)(nil),         // 29: parlor.rpc.FromHub
+	(*Attach)(nil),          // 30: parlor.rpc.Attach
+	(*Detach)(nil),          // 31: parlor.rpc.Detach
+	(*StreamChanges)(nil),   // 32: parlor.rpc.StreamChanges
+	(*FromOwner)(nil),       // 33: parlor.rpc.FromOwner
+	(*Attached)(nil),        // 34: parlor.rpc.Attached
+	(*Messages)(nil),        // 35: parlor.rpc.Messages
+	(*Erase)(nil),           // 36: parlor.rpc.Erase
+	(*Transient)(nil),       // 37: parlor.rpc.Transient
+	(*CloseStreams)(nil),    // 38: parlor.rpc.CloseStreams
+	(*Recipients)(nil),      // 39: parlor.rpc.Recipients
+	(*Presence)(nil),        // 40: parlor.rpc.Presence
+	(*Lost)(nil),            // 41: parlor.rpc.Lost
+	(*ToReplica)(nil),       // 42: parlor.rpc.ToReplica
+	(*Replicate)(nil),       // 43: parlor.rpc.Replicate
+	(*Ballot)(nil),          // 44: parlor.rpc.Ballot
+	(*Prepare)(nil),         // 45: parlor.rpc.Prepare
+	(*Promise)(nil),         // 46: parlor.rpc.Promise
+	(*Refuse)(nil),          // 47: parlor.rpc.Refuse
+	(*Fetch)(nil),           // 48: parlor.rpc.Fetch
+	(*Fetched)(nil),         // 49: parlor.rpc.Fetched
+	(*Sync)(nil),            // 50: parlor.rpc.Sync
+	(*Append)(nil),          // 51: parlor.rpc.Append
+	(*Ack)(nil),             // 52: parlor.rpc.Ack
+	(*Behind)(nil),          // 53: parlor.rpc.Behind
+	(*Check)(nil),           // 54: parlor.rpc.Check
+	(*Checked)(nil),         // 55: parlor.rpc.Checked
+	(*Forget)(nil),          // 56: parlor.rpc.Forget
+	(*Forgot)(nil),          // 57: parlor.rpc.Forgot
+	(*Transfer)(nil),        // 58: parlor.rpc.Transfer
+	(*Adopt)(nil),           // 59: parlor.rpc.Adopt
+	(*Adopted)(nil),         // 60: parlor.rpc.Adopted
+	(*Pull)(nil),            // 61: parlor.rpc.Pull
+	(*Pulled)(nil),          // 62: parlor.rpc.Pulled
+	(*Contact)(nil),         // 63: parlor.rpc.Contact
+	(*RoomKey)(nil),         // 64: parlor.rpc.RoomKey
+	(*Position)(nil),        // 65: parlor.rpc.Position
+	(*Span)(nil),            // 66: parlor.rpc.Span
+	(*Subscriber)(nil),      // 67: parlor.rpc.Subscriber
+	(*Record)(nil),          // 68: parlor.rpc.Record
+	(*Turn)(nil),            // 69: parlor.rpc.Turn
+	(*KeyEntry)(nil),        // 70: parlor.rpc.KeyEntry
+	(*StorageChange)(nil),   // 71: parlor.rpc.StorageChange
+	(*Item)(nil),            // 72: parlor.rpc.Item
+	(*Alarm)(nil),           // 73: parlor.rpc.Alarm
+	(*Snapshot)(nil),        // 74: parlor.rpc.Snapshot
+	(*Items)(nil),           // 75: parlor.rpc.Items
 }
 var file_rpc_proto_depIdxs = []int32{
-	60, // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
-	5,  // 1: parlor.rpc.Request.publish:type_name -> parlor.rpc.Publish
-	7,  // 2: parlor.rpc.Request.call:type_name -> parlor.rpc.Call
-	11, // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
-	17, // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
-	19, // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
-	21, // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
-	23, // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
-	13, // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
-	10, // 9: parlor.rpc.Request.admit:type_name -> parlor.rpc.Admit
-	15, // 10: parlor.rpc.Request.ask_node:type_name -> parlor.rpc.AskNode
-	12, // 11: parlor.rpc.Request.delete:type_name -> parlor.rpc.DeleteRoom
-	0,  // 12: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
-	4,  // 13: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
-	6,  // 14: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
-	8,  // 15: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
-	18, // 16: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
-	20, // 17: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
-	22, // 18: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
-	24, // 19: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
-	14, // 20: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
-	16, // 21: parlor.rpc.Answer.node_answer:type_name -> parlor.rpc.NodeAnswer
-	61, // 22: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
-	60, // 23: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
-	9,  // 24: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
-	9,  // 25: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
-	63, // 26: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
-	60, // 27: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
-	64, // 28: parlor.rpc.History.records:type_name -> parlor.rpc.Record
-	63, // 29: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
-	60, // 30: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
-	26, // 31: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
-	27, // 32: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
-	28, // 33: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
-	61, // 34: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
-	63, // 35: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
-	60, // 36: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
-	30, // 37: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
-	31, // 38: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
-	33, // 39: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
-	34, // 40: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
-	36, // 41: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
-	37, // 42: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
-	32, // 43: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
-	62, // 44: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
-	61, // 45: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
-	64, // 46: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
-	64, // 47: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
-	35, // 48: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
-	35, // 49: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
-	1,  // 50: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
-	63, // 51: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
-	39, // 52: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
-	55, // 53: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
-	56, // 54: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
-	57, // 55: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
-	58, // 56: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
-	60, // 57: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
-	40, // 58: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
-	41, // 59: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
-	42, // 60: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
-	43, // 61: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
-	44, // 62: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
-	45, // 63: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
-	46, // 64: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
-	47, // 65: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
-	48, // 66: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
-	49, // 67: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
-	50, // 68: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
-	51, // 69: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
-	54, // 70: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
-	52, // 71: parlor.rpc.Replicate.forget:type_name -> parlor.rpc.Forget
-	53, // 72: parlor.rpc.Replicate.forgot:type_name -> parlor.rpc.Forgot
-	61, // 73: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
-	65, // 74: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
-	70, // 75: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
-	65, // 76: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
-	70, // 77: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
-	65, // 78: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
-	70, // 79: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
-	60, // 80: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
-	60, // 81: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
-	60, // 82: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
-	60, // 83: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
-	39, // 84: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
-	60, // 85: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
-	60, // 86: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
-	64, // 87: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
-	66, // 88: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
-	67, // 89: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
-	32, // 90: parlor.rpc.Turn.erase:type_name -> parlor.rpc.Erase
-	68, // 91: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
-	69, // 92: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
-	61, // 93: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
-	62, // 94: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
-	69, // 95: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
-	64, // 96: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
-	66, // 97: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
-	68, // 98: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
-	99, // [99:99] is the sub-list for method output_type
-	99, // [99:99] is the sub-list for method input_type
-	99, // [99:99] is the sub-list for extension type_name
-	99, // [99:99] is the sub-list for extension extendee
-	0,  // [0:99] is the sub-list for field type_name
+	64,  // 0: parlor.rpc.Request.room:type_name -> parlor.rpc.RoomKey
+	5,   // 1: parlor.rpc.Request.publish:type_name -> parlor.rpc.Publish
+	7,   // 2: parlor.rpc.Request.call:type_name -> parlor.rpc.Call
+	11,  // 3: parlor.rpc.Request.create:type_name -> parlor.rpc.CreateRoom
+	17,  // 4: parlor.rpc.Request.describe:type_name -> parlor.rpc.DescribeRoom
+	23,  // 5: parlor.rpc.Request.history:type_name -> parlor.rpc.ReadHistory
+	25,  // 6: parlor.rpc.Request.subscribers:type_name -> parlor.rpc.ListSubscribers
+	27,  // 7: parlor.rpc.Request.disconnect:type_name -> parlor.rpc.Disconnect
+	13,  // 8: parlor.rpc.Request.find:type_name -> parlor.rpc.FindRoom
+	10,  // 9: parlor.rpc.Request.admit:type_name -> parlor.rpc.Admit
+	15,  // 10: parlor.rpc.Request.ask_node:type_name -> parlor.rpc.AskNode
+	12,  // 11: parlor.rpc.Request.delete:type_name -> parlor.rpc.DeleteRoom
+	19,  // 12: parlor.rpc.Request.inspect:type_name -> parlor.rpc.InspectRoom
+	0,   // 13: parlor.rpc.Answer.code:type_name -> parlor.rpc.Code
+	4,   // 14: parlor.rpc.Answer.refusal:type_name -> parlor.rpc.Refusal
+	6,   // 15: parlor.rpc.Answer.receipt:type_name -> parlor.rpc.Receipt
+	8,   // 16: parlor.rpc.Answer.reply:type_name -> parlor.rpc.Reply
+	18,  // 17: parlor.rpc.Answer.description:type_name -> parlor.rpc.Description
+	24,  // 18: parlor.rpc.Answer.history:type_name -> parlor.rpc.History
+	26,  // 19: parlor.rpc.Answer.subscribers:type_name -> parlor.rpc.Subscribers
+	28,  // 20: parlor.rpc.Answer.disconnected:type_name -> parlor.rpc.Disconnected
+	14,  // 21: parlor.rpc.Answer.found:type_name -> parlor.rpc.FoundRoom
+	20,  // 22: parlor.rpc.Answer.inspection:type_name -> parlor.rpc.Inspection
+	16,  // 23: parlor.rpc.Answer.node_answer:type_name -> parlor.rpc.NodeAnswer
+	65,  // 24: parlor.rpc.Receipt.id:type_name -> parlor.rpc.Position
+	64,  // 25: parlor.rpc.Call.room:type_name -> parlor.rpc.RoomKey
+	9,   // 26: parlor.rpc.Call.header:type_name -> parlor.rpc.Field
+	9,   // 27: parlor.rpc.Reply.header:type_name -> parlor.rpc.Field
+	4,   // 28: parlor.rpc.Reply.refusal:type_name -> parlor.rpc.Refusal
+	67,  // 29: parlor.rpc.Admit.subscriber:type_name -> parlor.rpc.Subscriber
+	64,  // 30: parlor.rpc.FoundRoom.room:type_name -> parlor.rpc.RoomKey
+	18,  // 31: parlor.rpc.Inspection.description:type_name -> parlor.rpc.Description
+	26,  // 32: parlor.rpc.Inspection.subscribers:type_name -> parlor.rpc.Subscribers
+	72,  // 33: parlor.rpc.Inspection.values:type_name -> parlor.rpc.Item
+	21,  // 34: parlor.rpc.Inspection.alarms:type_name -> parlor.rpc.NamedAlarm
+	22,  // 35: parlor.rpc.Inspection.work:type_name -> parlor.rpc.NamedWork
+	68,  // 36: parlor.rpc.History.records:type_name -> parlor.rpc.Record
+	67,  // 37: parlor.rpc.Subscribers.subscribers:type_name -> parlor.rpc.Subscriber
+	64,  // 38: parlor.rpc.FromHub.room:type_name -> parlor.rpc.RoomKey
+	30,  // 39: parlor.rpc.FromHub.attach:type_name -> parlor.rpc.Attach
+	31,  // 40: parlor.rpc.FromHub.detach:type_name -> parlor.rpc.Detach
+	32,  // 41: parlor.rpc.FromHub.streams:type_name -> parlor.rpc.StreamChanges
+	65,  // 42: parlor.rpc.Attach.have:type_name -> parlor.rpc.Position
+	67,  // 43: parlor.rpc.StreamChanges.joins:type_name -> parlor.rpc.Subscriber
+	64,  // 44: parlor.rpc.FromOwner.room:type_name -> parlor.rpc.RoomKey
+	34,  // 45: parlor.rpc.FromOwner.attached:type_name -> parlor.rpc.Attached
+	35,  // 46: parlor.rpc.FromOwner.messages:type_name -> parlor.rpc.Messages
+	37,  // 47: parlor.rpc.FromOwner.transient:type_name -> parlor.rpc.Transient
+	38,  // 48: parlor.rpc.FromOwner.close:type_name -> parlor.rpc.CloseStreams
+	40,  // 49: parlor.rpc.FromOwner.presence:type_name -> parlor.rpc.Presence
+	41,  // 50: parlor.rpc.FromOwner.lost:type_name -> parlor.rpc.Lost
+	36,  // 51: parlor.rpc.FromOwner.erase:type_name -> parlor.rpc.Erase
+	66,  // 52: parlor.rpc.Attached.lineage:type_name -> parlor.rpc.Span
+	65,  // 53: parlor.rpc.Attached.last:type_name -> parlor.rpc.Position
+	68,  // 54: parlor.rpc.Attached.history:type_name -> parlor.rpc.Record
+	68,  // 55: parlor.rpc.Messages.records:type_name -> parlor.rpc.Record
+	39,  // 56: parlor.rpc.Transient.to:type_name -> parlor.rpc.Recipients
+	39,  // 57: parlor.rpc.CloseStreams.to:type_name -> parlor.rpc.Recipients
+	1,   // 58: parlor.rpc.Presence.change:type_name -> parlor.rpc.Presence.Change
+	67,  // 59: parlor.rpc.Presence.subscribers:type_name -> parlor.rpc.Subscriber
+	43,  // 60: parlor.rpc.ToReplica.replicate:type_name -> parlor.rpc.Replicate
+	59,  // 61: parlor.rpc.ToReplica.adopt:type_name -> parlor.rpc.Adopt
+	60,  // 62: parlor.rpc.ToReplica.adopted:type_name -> parlor.rpc.Adopted
+	61,  // 63: parlor.rpc.ToReplica.pull:type_name -> parlor.rpc.Pull
+	62,  // 64: parlor.rpc.ToReplica.pulled:type_name -> parlor.rpc.Pulled
+	64,  // 65: parlor.rpc.Replicate.room:type_name -> parlor.rpc.RoomKey
+	44,  // 66: parlor.rpc.Replicate.ballot:type_name -> parlor.rpc.Ballot
+	45,  // 67: parlor.rpc.Replicate.prepare:type_name -> parlor.rpc.Prepare
+	46,  // 68: parlor.rpc.Replicate.promise:type_name -> parlor.rpc.Promise
+	47,  // 69: parlor.rpc.Replicate.refuse:type_name -> parlor.rpc.Refuse
+	48,  // 70: parlor.rpc.Replicate.fetch:type_name -> parlor.rpc.Fetch
+	49,  // 71: parlor.rpc.Replicate.fetched:type_name -> parlor.rpc.Fetched
+	50,  // 72: parlor.rpc.Replicate.sync:type_name -> parlor.rpc.Sync
+	51,  // 73: parlor.rpc.Replicate.append:type_name -> parlor.rpc.Append
+	52,  // 74: parlor.rpc.Replicate.ack:type_name -> parlor.rpc.Ack
+	53,  // 75: parlor.rpc.Replicate.behind:type_name -> parlor.rpc.Behind
+	54,  // 76: parlor.rpc.Replicate.check:type_name -> parlor.rpc.Check
+	55,  // 77: parlor.rpc.Replicate.checked:type_name -> parlor.rpc.Checked
+	58,  // 78: parlor.rpc.Replicate.transfer:type_name -> parlor.rpc.Transfer
+	56,  // 79: parlor.rpc.Replicate.forget:type_name -> parlor.rpc.Forget
+	57,  // 80: parlor.rpc.Replicate.forgot:type_name -> parlor.rpc.Forgot
+	65,  // 81: parlor.rpc.Promise.last:type_name -> parlor.rpc.Position
+	69,  // 82: parlor.rpc.Fetched.turns:type_name -> parlor.rpc.Turn
+	74,  // 83: parlor.rpc.Fetched.snapshot:type_name -> parlor.rpc.Snapshot
+	69,  // 84: parlor.rpc.Sync.turns:type_name -> parlor.rpc.Turn
+	74,  // 85: parlor.rpc.Sync.snapshot:type_name -> parlor.rpc.Snapshot
+	69,  // 86: parlor.rpc.Append.turns:type_name -> parlor.rpc.Turn
+	74,  // 87: parlor.rpc.Transfer.snapshot:type_name -> parlor.rpc.Snapshot
+	64,  // 88: parlor.rpc.Adopt.rooms:type_name -> parlor.rpc.RoomKey
+	64,  // 89: parlor.rpc.Adopted.rooms:type_name -> parlor.rpc.RoomKey
+	64,  // 90: parlor.rpc.Pull.after:type_name -> parlor.rpc.RoomKey
+	64,  // 91: parlor.rpc.Pull.rooms:type_name -> parlor.rpc.RoomKey
+	43,  // 92: parlor.rpc.Pulled.replicas:type_name -> parlor.rpc.Replicate
+	64,  // 93: parlor.rpc.Pulled.after:type_name -> parlor.rpc.RoomKey
+	64,  // 94: parlor.rpc.Pulled.next:type_name -> parlor.rpc.RoomKey
+	68,  // 95: parlor.rpc.Turn.records:type_name -> parlor.rpc.Record
+	70,  // 96: parlor.rpc.Turn.key:type_name -> parlor.rpc.KeyEntry
+	71,  // 97: parlor.rpc.Turn.change:type_name -> parlor.rpc.StorageChange
+	36,  // 98: parlor.rpc.Turn.erase:type_name -> parlor.rpc.Erase
+	72,  // 99: parlor.rpc.StorageChange.puts:type_name -> parlor.rpc.Item
+	73,  // 100: parlor.rpc.StorageChange.alarm:type_name -> parlor.rpc.Alarm
+	65,  // 101: parlor.rpc.Snapshot.last:type_name -> parlor.rpc.Position
+	66,  // 102: parlor.rpc.Snapshot.lineage:type_name -> parlor.rpc.Span
+	73,  // 103: parlor.rpc.Snapshot.alarm:type_name -> parlor.rpc.Alarm
+	68,  // 104: parlor.rpc.Snapshot.history:type_name -> parlor.rpc.Record
+	70,  // 105: parlor.rpc.Snapshot.keys:type_name -> parlor.rpc.KeyEntry
+	72,  // 106: parlor.rpc.Items.items:type_name -> parlor.rpc.Item
+	107, // [107:107] is the sub-list for method output_type
+	107, // [107:107] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_rpc_proto_init() }
@@ -5901,6 +6289,7 @@ func file_rpc_proto_init() {
 		(*Request_Admit)(nil),
 		(*Request_AskNode)(nil),
 		(*Request_Delete)(nil),
+		(*Request_Inspect)(nil),
 	}
 	file_rpc_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Receipt)(nil),
@@ -5910,14 +6299,15 @@ func file_rpc_proto_init() {
 		(*Answer_Subscribers)(nil),
 		(*Answer_Disconnected)(nil),
 		(*Answer_Found)(nil),
+		(*Answer_Inspection)(nil),
 		(*Answer_NodeAnswer)(nil),
 	}
-	file_rpc_proto_msgTypes[23].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[27].OneofWrappers = []any{
 		(*FromHub_Attach)(nil),
 		(*FromHub_Detach)(nil),
 		(*FromHub_Streams)(nil),
 	}
-	file_rpc_proto_msgTypes[27].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[31].OneofWrappers = []any{
 		(*FromOwner_Attached)(nil),
 		(*FromOwner_Messages)(nil),
 		(*FromOwner_Transient)(nil),
@@ -5926,14 +6316,14 @@ func file_rpc_proto_init() {
 		(*FromOwner_Lost)(nil),
 		(*FromOwner_Erase)(nil),
 	}
-	file_rpc_proto_msgTypes[36].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[40].OneofWrappers = []any{
 		(*ToReplica_Replicate)(nil),
 		(*ToReplica_Adopt)(nil),
 		(*ToReplica_Adopted)(nil),
 		(*ToReplica_Pull)(nil),
 		(*ToReplica_Pulled)(nil),
 	}
-	file_rpc_proto_msgTypes[37].OneofWrappers = []any{
+	file_rpc_proto_msgTypes[41].OneofWrappers = []any{
 		(*Replicate_Prepare)(nil),
 		(*Replicate_Promise)(nil),
 		(*Replicate_Refuse)(nil),
@@ -5955,7 +6345,7 @@ func file_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_rpc_proto_rawDesc), len(file_rpc_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   70,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
