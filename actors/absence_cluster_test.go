@@ -175,11 +175,15 @@ func TestRoomsWaitForAbsentNodes(t *testing.T) {
 			for _, room := range working {
 				f.nodes["n1"].publish(room, 2)
 			}
-			soon, cancel := context.WithTimeout(ctx(t), 300*time.Millisecond)
-			defer cancel()
-			if history, err := f.nodes["n1"].History(soon, key(waiting[0])); err == nil {
-				t.Fatalf("a room without a majority answers with %d messages", len(history))
-			}
+			f.Eventually("a room says that it waits", func() bool {
+				soon, cancel := context.WithTimeout(ctx(t), 300*time.Millisecond)
+				defer cancel()
+				history, err := f.nodes["n1"].History(soon, key(waiting[0]))
+				if err == nil {
+					t.Fatalf("a room without a majority answers with %d messages", len(history))
+				}
+				return errors.Is(err, actors.ErrRoomWaits) || end == "they return" // that takes some seconds, so once is enough
+			})
 
 			if end == "they return" {
 				f.start(gone...)

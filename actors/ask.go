@@ -103,7 +103,7 @@ func (s *System) ask(ctx context.Context, m *rpc.Request) (answer *rpc.Answer, e
 	}
 	if s.cluster == nil {
 		answer, err = s.askOnce(ctx, s.cfg.Node, room, m, nil, new(attempts))
-	} else {
+	} else if err = s.checkWaiting(ctx, room); err == nil {
 		addRetryID(m)
 		answer, err = s.askOwners(ctx, room, m)
 	}

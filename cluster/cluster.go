@@ -143,7 +143,7 @@ func (c *Cluster) open() (err error) {
 	for _, run := range []func(context.Context){
 		c.follow, c.publish, c.watchName, c.logWaiting, c.logAbsent, c.watchPace,
 		c.contact.confirm, c.contact.askOthers,
-		c.detector.confirmCrashes, c.detector.holdConnections,
+		c.detector.confirmCrashes, c.detector.recheckCrashes, c.detector.holdConnections,
 		c.reporter.report,
 		c.leader.lead, c.leader.checkServers, c.leader.watchDisk, c.leader.space.ask,
 	} {
@@ -163,7 +163,7 @@ func (c *Cluster) makeJobs() {
 		self: self, log: c.log, node: c.node, net: &c.net, tracker: c.tracker, published: c.published, confirmed: make(chan struct{}),
 	}
 	c.detector = crashDetector{
-		self: self, log: c.log, metrics: c.metrics, node: c.node, port: c.net.port, tracker: c.tracker, crashes: crashes, found: c.changed,
+		self: self, log: c.log, metrics: c.metrics, node: c.node, net: &c.net, tracker: c.tracker, crashes: crashes, found: c.changed,
 	}
 	c.reporter = reporter{
 		cfg: &c.cfg, node: c.node, net: &c.net, tracker: c.tracker, published: c.published, crashes: crashes,

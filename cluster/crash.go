@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parlor-sse/parlor/cluster/agree"
-	"github.com/parlor-sse/parlor/cluster/internal/control"
 	"github.com/parlor-sse/parlor/cluster/internal/watch"
+	"github.com/parlor-sse/parlor/persistence/tick"
 )
 
 // crashes records which processes are suspected to have crashed, and which have certainly ended. It
@@ -99,7 +99,7 @@ type crashDetector struct {
 	log     *slog.Logger
 	metrics *metrics
 	node    *agree.Node
-	port    *control.Port
+	net     *network
 	tracker *tracker
 	crashes *crashes
 	found   func() // called after each new crash
@@ -135,6 +135,23 @@ func (d *crashDetector) confirmCrash(ctx context.Context, node string) {
 		if err := d.node.Elect(); err != nil {
 			d.log.Debug("the election of a new leader begins later", "error", err)
 		}
+	}
+}
+
+// recheckEvery is how often a crashed process that gossip still reports as alive is asked.
+const recheckEvery = 2 * time.Second
+
+// recheckCrashes takes back the proof for a process that answers after all. A firewall may have
+// refused the connections for a while.
+func (d *crashDetector) recheckCrashes(ctx context.Context) {
+	for pause(ctx, tick.Next(recheckEvery)) {
+		d.crashes.forget(func(node string, incarnation uint64) bool {
+			if _, alive := d.tracker.peer(node); !alive {
+				return false
+			}
+			s, err := d.net.statusOf(node)
+			return err == nil && s.Incarnation == incarnation
+		})
 	}
 }
 
@@ -197,7 +214,7 @@ func (d *crashDetector) holdConnections(ctx context.Context) {
 func (d *crashDetector) holdConnection(ctx context.Context, node, address string) {
 	for ctx.Err() == nil {
 		held := false
-		err := d.port.Hold(ctx, node, address, func() { held = true })
+		err := d.net.port.Hold(ctx, node, address, func() { held = true })
 		if ctx.Err() != nil {
 			return
 		}

@@ -103,10 +103,12 @@ type status struct {
 	Applied  uint64 `json:"applied"`  // index of Raft
 	Leading  bool   `json:"leading"`  // the node leads, which a majority has just confirmed
 	Document uint64 `json:"document"` // number of its newest document
+
+	Incarnation uint64 `json:"incarnation,omitempty"` // of its process
 }
 
 func (c *Cluster) answerStatus(string, noBody) (any, error) {
-	s := status{Raft: c.node.Store(), Applied: c.node.Applied()}
+	s := status{Raft: c.node.Store(), Applied: c.node.Applied(), Incarnation: c.cfg.Incarnation}
 	s.Leading = c.node.Leading() && c.node.Verify() == nil
 	doc, _ := c.node.Document()
 	s.Document = doc.Number

@@ -96,7 +96,7 @@ func (c *Cluster) Slow() string {
 // The time doubles with each further drop, until the process has been steady for steadyForgotten.
 const (
 	firstSteady     = 5 * time.Second
-	steadyDoublings = 3
+	steadyDoublings = 2
 	steadyForgotten = time.Minute
 )
 

@@ -50,3 +50,19 @@ func TestWaitingNamesWhoIsMissing(t *testing.T) {
 	})
 	n.Eventually("the node is not ready", func() bool { return strings.Contains(n.Node("n1").Unready(), "are missing") })
 }
+
+// TestNodeThatSeemedCrashedReturns has a leader whose connections to a running node were refused.
+func TestNodeThatSeemedCrashedReturns(t *testing.T) {
+	t.Parallel()
+	n := three(t)
+	leader, other := n.Node(n.Leader()), n.Node("n1")
+	if other == leader {
+		other = n.Node("n2")
+	}
+	before := leader.View().Ring().Version()
+	n.Eventually("a ring without the node", func() bool {
+		leader.BelieveCrashed(other.Config.Node, other.Config.Incarnation)
+		return leader.View().Ring().Version() > before
+	})
+	n.Ring("n1", "n2", "n3")
+}

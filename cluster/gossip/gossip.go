@@ -45,6 +45,7 @@ type Gossip struct {
 
 	closed atomic.Bool
 	seeds  atomic.Pointer[Seeds] // nil before the first lookup
+	stated atomic.Pointer[Meta]  // what memberlist says about this node; nil before it has started
 
 	mu   sync.Mutex
 	self Meta // guarded by mu
@@ -145,6 +146,11 @@ func (g *Gossip) sendMeta() {
 			if !g.left {
 				// After the timeout, memberlist continues to send the update.
 				_ = g.list.UpdateNode(time.Millisecond)
+				// But it drops the update without an error if it refutes a suspicion at the same
+				// moment. The others would then keep the old metadata for ever.
+				if stated := g.stated.Load(); stated != nil && *stated != g.meta() {
+					signal(g.newMeta)
+				}
 			}
 			g.updateMu.Unlock()
 		}

@@ -171,6 +171,7 @@ func (d delegate) NotifyJoin(n *memberlist.Node) {
 		return // can't happen, because NotifyAlive has accepted it
 	}
 	if p.Name == d.g.cfg.Name {
+		d.g.stated.Store(new(p.Meta))
 		p.Meta = d.g.meta()
 	}
 	d.g.peers.put(p)
@@ -184,8 +185,12 @@ func (d delegate) NotifyJoin(n *memberlist.Node) {
 // NotifyUpdate updates the metadata of a living peer.
 func (d delegate) NotifyUpdate(n *memberlist.Node) {
 	p, err := peerOf(n)
-	if err != nil || d.g.closed.Load() || p.Name == d.g.cfg.Name {
-		return // setMeta has already updated this node
+	if err != nil || d.g.closed.Load() {
+		return
+	}
+	if p.Name == d.g.cfg.Name {
+		d.g.stated.Store(&p.Meta)
+		return // setMeta has already updated the list
 	}
 	if _, restarted := d.g.peers.put(p); restarted {
 		d.g.metrics.joins.Inc()
