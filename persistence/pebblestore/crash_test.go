@@ -126,7 +126,7 @@ type roomCheck func(t *testing.T, s *pebblestore.Store, i int, acked, submitted 
 
 // crashWhileWriting cuts the power several times during the writes, and then checks every room.
 func crashWhileWriting(t *testing.T, write func(i int, n uint64) persistence.Write, check roomCheck) {
-	const cuts = 8
+	cuts := repeats(8, 2)
 	for _, unsynced := range []int{0, 50, 100} {
 		t.Run(fmt.Sprintf("unsynced=%d", unsynced), func(t *testing.T) {
 			d := newDisk(unsynced, uint64(unsynced))

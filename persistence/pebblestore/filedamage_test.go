@@ -216,7 +216,7 @@ func TestTornLog(t *testing.T) {
 	life := fillForDamage(t, d, false)
 	rng := rand.New(rand.NewPCG(3, 3))
 	lost := 0
-	for try := range 25 {
+	for try := range repeats(25, 5) {
 		fs := d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: d.rng})
 		logs := files(t, fs, isLog)
 		name := logs[len(logs)-1]
@@ -327,7 +327,7 @@ func testDamage(t *testing.T, clean bool, damage func(*testing.T, vfs.FS, string
 	rng := rand.New(rand.NewPCG(4, 4))
 	var refused, newLife, complete, damaged int
 	for _, name := range files(t, d.fs, func(name string) bool { return name != "LOCK" }) {
-		for range 8 {
+		for range repeats(8, 1) {
 			fs := d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: d.rng})
 			what := damage(t, fs, name, rng)
 			o := openDamaged(t, fs, life)

@@ -46,7 +46,7 @@ func journaled(t *testing.T) (*disk, *pebblestore.Store) {
 func TestJournalAgreesWithMemoryStore(t *testing.T) {
 	t.Parallel()
 	const rooms = 6
-	for seed := range uint64(6) {
+	for seed := range uint64(repeats(6, 1)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 3))
 			d := newDisk(int(seed%3*50), seed)
@@ -134,7 +134,11 @@ func TestJournalIsLimited(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newDisk(0, 1).open(t, 10)
 			defer s.Close()
-			const batch, turns = 10, 8000
+			const batch = 10
+			turns := 8000
+			if rooms > batch {
+				turns = repeats(turns, 2*rooms)
+			}
 			checkpoints, before := 0, 0
 			for n := 0; n < turns; n += batch {
 				var writes []persistence.Write

@@ -28,6 +28,7 @@ func largeItems(rng *rand.Rand, size int) []persistence.Item {
 // largest possible turn, and then a turn that removes all items. It cuts the power after each of
 // them. Each write must be there as a whole.
 func TestLargeWrites(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	for name, memTable := range map[string]int64{"small memtable": 1 << 20, "default": 0} {
 		t.Run(name, func(t *testing.T) {

@@ -196,6 +196,9 @@ func TestPurge(t *testing.T) {
 	}
 	for how, fill := range removals {
 		for where, place := range places {
+			if hurried() && how != "forget" {
+				continue
+			}
 			t.Run(how+"/"+where, func(t *testing.T) {
 				t.Parallel()
 				fs := vfs.NewMem()
@@ -243,6 +246,9 @@ func TestPurgeOfBusyStore(t *testing.T) {
 		}
 	})
 	for how, fill := range removals {
+		if hurried() && how != "forget" {
+			continue
+		}
 		remove, secrets := fill(t, s)
 		must(t, s.Flush())
 		commit(t, s, remove)

@@ -57,6 +57,7 @@ func tableBytes(t *testing.T, fs vfs.FS) (size int64) {
 
 // Space comes back without any budget, however the data was removed, and also after a crash.
 func TestSpaceComesBack(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	for how, remove := range map[string]func(*tenant) persistence.Write{
 		"delete":       (*tenant).deleteAll,
@@ -88,6 +89,7 @@ func TestSpaceComesBack(t *testing.T) {
 // A store without budget rewrites only the tables from which much was removed, and nothing for
 // little, or for data that never got to a table.
 func TestReclaimIsInProportion(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	fs := vfs.NewMem()
 	cfg := pebblestore.WithSweepDelay(testConfig(t), time.Hour)
@@ -142,9 +144,9 @@ func TestForgottenRoomsLeaveNothing(t *testing.T) {
 	}
 	rooms := 50_000
 	if testing.Short() {
-		rooms = 4000
+		rooms = repeats(4000, 500)
 	}
-	before, after := churn(2000), churn(rooms)
+	before, after := churn(repeats(2000, 500)), churn(rooms)
 	t.Logf("%d bytes before, %d bytes after %d more rooms", before, after, rooms)
 	if after-before > 2000 { // the manifest varies
 		t.Errorf("the directory has grown from %d to %d bytes", before, after)

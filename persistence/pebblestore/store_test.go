@@ -18,6 +18,26 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// hurried reports whether tests should repeat less. With the race detector, Pebble checks so many
+// invariants that it is about thirty times slower.
+func hurried() bool { return raceDetector && testing.Short() }
+
+// repeats returns few if the tests are hurried, and otherwise all.
+func repeats[T any](all, few T) T {
+	if hurried() {
+		return few
+	}
+	return all
+}
+
+// skipIfHurried skips a test that needs much data, and has no concurrency that others lack.
+func skipIfHurried(t *testing.T) {
+	t.Helper()
+	if hurried() {
+		t.Skip("left to make test-all and make test: it takes too long with the race detector")
+	}
+}
+
 // testConfig returns a configuration that needs little memory and logs nothing.
 func testConfig(t testing.TB) pebblestore.Config {
 	return pebblestore.Config{
@@ -72,7 +92,7 @@ func (d *disk) crash(t testing.TB) {
 
 func TestStoreInMemory(t *testing.T) {
 	t.Parallel()
-	for _, unsynced := range []int{0, 50, 100} {
+	for _, unsynced := range repeats([]int{0, 50, 100}, []int{0}) {
 		t.Run(fmt.Sprintf("unsynced=%d", unsynced), func(t *testing.T) {
 			persistencetest.Run(t, func(t *testing.T) persistencetest.Subject {
 				d := newDisk(unsynced, 1)
@@ -87,6 +107,7 @@ func TestStoreInMemory(t *testing.T) {
 }
 
 func TestStoreOnDisk(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	for _, sync := range []bool{true, false} {
 		t.Run(fmt.Sprintf("sync=%v", sync), func(t *testing.T) {

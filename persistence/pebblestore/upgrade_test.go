@@ -19,8 +19,8 @@ import (
 	"github.com/parlor-sse/parlor/persistence/pebblestore"
 )
 
-// oldRooms is how many rooms an old store has. They need more than one batch of the upgrade.
-const oldRooms = 2500
+// oldRooms returns how many rooms an old store has. 2500 need more than one batch of the upgrade.
+func oldRooms() int { return repeats(2500, 50) }
 
 // TestReadsOlderFormats opens stores in the formats of older programs, without fences or without
 // turns. All data must be there. After that, the store must have the present format, so that older
@@ -67,6 +67,7 @@ func TestReadsOlderFormats(t *testing.T) {
 // TestUpgradeSurvivesPowerCuts cuts the power before each write to the log during an upgrade.
 // Afterwards, the store must either have the old format, and be upgraded again, or be complete.
 func TestUpgradeSurvivesPowerCuts(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	before := oldStore(t, 2, persistence.Life{Epoch: 5})
 	for n := 0; ; n++ {
@@ -82,11 +83,11 @@ func TestUpgradeSurvivesPowerCuts(t *testing.T) {
 			named, format, err = lookInside(db)
 			return err
 		})
-		if format != 2 && (format != pebblestore.FormatVersion || named != oldRooms) {
-			t.Errorf("before write %d: format %d, and %d of %d rooms are known by their ids", n, format, named, oldRooms)
+		if format != 2 && (format != pebblestore.FormatVersion || named != oldRooms()) {
+			t.Errorf("before write %d: format %d, and %d of %d rooms are known by their ids", n, format, named, oldRooms())
 		}
 		s := d.open(t, 10)
-		checkFound(t, s, map[int]bool{0: true, 1: true, oldRooms - 1: true})
+		checkFound(t, s, map[int]bool{0: true, 1: true, oldRooms() - 1: true})
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -107,7 +108,7 @@ func TestUpgradeStartsAgain(t *testing.T) {
 	})
 	s := d.open(t, 10)
 	defer s.Close()
-	checkFound(t, s, map[int]bool{0: true, 1: false, 2: true, oldRooms - 1: true})
+	checkFound(t, s, map[int]bool{0: true, 1: false, 2: true, oldRooms() - 1: true})
 }
 
 func checkFound(t *testing.T, s *pebblestore.Store, want map[int]bool) {
@@ -181,7 +182,7 @@ func oldStore(t *testing.T, format int, life persistence.Life) *disk {
 			batch.Set([]byte("\x00format"), strconv.AppendInt(nil, int64(format), 10), nil),
 			batch.Set([]byte("\x00life"), persistence.AppendLife(nil, life), nil),
 		)
-		for i := range oldRooms {
+		for i := range oldRooms() {
 			err = errors.Join(err, writeOldRoom(batch, format, i))
 		}
 		return errors.Join(err, batch.Commit(nil))
@@ -239,11 +240,11 @@ func checkOldRoom(t *testing.T, format int, st *persistence.State) {
 
 func checkUpgraded(t *testing.T, s *pebblestore.Store, format int) {
 	t.Helper()
-	if got := roomsOf(t, s); len(got) != oldRooms {
-		t.Errorf("there are %d rooms, want %d", len(got), oldRooms)
+	if got := roomsOf(t, s); len(got) != oldRooms() {
+		t.Errorf("there are %d rooms, want %d", len(got), oldRooms())
 	}
 	checkOldRoom(t, format, checkRoom(t, s, 1))
-	for i := range oldRooms {
+	for i := range oldRooms() {
 		if room, ok, err := s.Find("room", testRoom(i).ObjectID()); !ok || err != nil || room != testRoom(i) {
 			t.Fatalf("room %d: found %q, %v, %v", i, room, ok, err)
 		}

@@ -39,9 +39,9 @@ func TestNothingIsLeftBehind(t *testing.T) {
 		}, 3 + 17 + 30},
 		"the room end": {func(persistence.Head) persistence.Write { return persistence.Write{Forget: true} }, 0},
 	} {
-		for _, items := range []int{1, 2 * pebblestore.MaxDeletedItems} {
+		for _, items := range repeats([]int{1, 2 * pebblestore.MaxDeletedItems}, []int{1}) {
 			d := newDisk(0, 1)
-			head := fillToSweep(t, d, items, fence)
+			head := fillToReplace(t, d, items, fence)
 			w := test.write(head)
 			w.Room = testRoom(1)
 			s := d.open(t, 10)
@@ -55,10 +55,10 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	}
 }
 
-// fillToSweep creates a room with 30 messages, 30 idempotency keys, some items and an alarm. It
+// fillToReplace creates a room with 30 messages, 30 idempotency keys, some items and an alarm. It
 // returns the head of the room. Its messages use 17 slots, but the test later opens the store with
 // a history of 10.
-func fillToSweep(t *testing.T, d *disk, items int, fence *persistence.Fence) persistence.Head {
+func fillToReplace(t *testing.T, d *disk, items int, fence *persistence.Fence) persistence.Head {
 	t.Helper()
 	s := d.open(t, 17)
 	var batch []persistence.Write
@@ -106,7 +106,7 @@ func TestCopyOverDamage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(6, 6))
 	unreadable := 0
 	for _, name := range files(t, d.fs, func(name string) bool { return path.Ext(name) == ".sst" }) {
-		for range 20 {
+		for range repeats(20, 5) {
 			d := &disk{fs: d.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: d.rng})}
 			b := readFile(t, d.fs, name)
 			b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)

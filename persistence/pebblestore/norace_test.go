@@ -1,0 +1,5 @@
+//go:build !race
+
+package pebblestore_test
+
+const raceDetector = false
