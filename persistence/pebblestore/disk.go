@@ -50,6 +50,7 @@ type disk struct {
 	onFailure atomic.Pointer[context.CancelCauseFunc] // gets the errors of background work; may be nil
 
 	manifest  atomic.Uint64 // number of the current one
+	newestLog atomic.Uint64 // number of the newest log that Pebble has finished creating
 	manifests atomic.Uint64 // how many were begun
 
 	mu sync.Mutex
@@ -284,6 +285,7 @@ func eventListener(d *disk) *pebble.EventListener {
 				d.manifests.Add(1)
 			}
 		},
+		WALCreated:      func(info pebble.WALCreateInfo) { d.newestLog.Store(uint64(info.FileNum)) },
 		DataCorruption:  d.onDamage,
 		TableDeleted:    d.onTableDeleted,
 		DiskSlow:        d.onSlow,

@@ -72,7 +72,9 @@ func (s *Store) Flush() error { return s.flush() }
 
 // Settle merges all tables into the lowest level.
 func (s *Store) Settle() error {
-	return errors.Join(s.flush(), s.pushDown(context.Background(), math.MaxUint64>>8))
+	s.sweeper.running <- struct{}{}
+	s.sweeper.reclaimed = time.Now()
+	return s.withToken(func() error { return errors.Join(s.flush(), s.pushDown(context.Background(), math.MaxUint64>>8)) })
 }
 
 // SpendBudget leaves no budget for sweeps for an hour.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"sync/atomic"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -16,13 +16,11 @@ import (
 //     error, such as "no space left on device", would be lost.
 //   - After a failure it pauses before the next table. Pebble would try again at once and without end.
 //   - It does not reuse logs that may have deleted data.
-//   - It keeps sweeps from filling the disk.
+//   - It keeps tables from taking the last free space, and logs from reserving it.
 type files struct {
 	vfs.FS
 	fatal func(error)
 	disk  *disk
-
-	spareSpace atomic.Bool // compactions fail before they take the last free space
 
 	mu      sync.Mutex // locked while a log is created
 	newest  uint64     // number of the newest log
@@ -37,14 +35,21 @@ func (f *files) Create(name string, category vfs.DiskWriteCategory) (vfs.File, e
 	if _, ok := logFiles.number(f.PathBase(name)); ok {
 		return f.newLog(name, func() (vfs.File, error) { return f.FS.Create(name, category) })
 	}
-	if _, ok := tableFiles.number(f.PathBase(name)); ok {
-		f.disk.pause(category == compactionWrites)
+	if _, ok := tableFiles.number(f.PathBase(name)); !ok {
+		return f.FS.Create(name, category)
 	}
+	f.disk.pause(category == compactionWrites)
 	file, err := f.FS.Create(name, category)
-	if err == nil && category == compactionWrites && f.spareSpace.Load() {
-		file = &sparingFile{File: file, fs: f.FS, dir: f.PathDir(name)}
+	if err != nil {
+		return nil, err
 	}
-	return file, err
+	return &sparingFile{File: file, fs: f.FS, dir: f.PathDir(name), compaction: category == compactionWrites}, nil
+}
+
+// tight reports whether the disk is nearly full: it has less than 1 GiB free, and less than a quarter.
+func (f *files) tight(dir string) bool {
+	usage, err := f.GetDiskUsage(dir)
+	return err == nil && usage.AvailBytes < min(usage.TotalBytes/4, 1<<30)
 }
 
 // ReuseForWrite implements vfs.FS. Pebble calls it only for logs.
@@ -67,8 +72,25 @@ func (f *files) newLog(name string, create func() (vfs.File, error)) (vfs.File, 
 	file, err := create()
 	if err != nil {
 		f.fatal(fmt.Errorf("create log: %w", err))
+		return nil, err
 	}
-	return file, err
+	return modestLog{File: file, files: f, dir: f.PathDir(name)}, nil
+}
+
+// modestLog is a log that reserves no space on a disk that is nearly full. Pebble reserves as much as
+// a memtable has, however little is written.
+type modestLog struct {
+	vfs.File
+	files *files
+	dir   string
+}
+
+// Preallocate implements vfs.File.
+func (l modestLog) Preallocate(offset, length int64) error {
+	if usage, err := l.files.GetDiskUsage(l.dir); err == nil && usage.AvailBytes < 8*uint64(length) {
+		return nil
+	}
+	return l.File.Preallocate(offset, length)
 }
 
 // retireLogs makes sure that no log that exists now is reused, and returns the number of the newest.
@@ -93,7 +115,8 @@ func (f *files) Unwrap() vfs.FS { return f.FS }
 var errNoSpareSpace = errors.New("the disk has too little free space to rewrite a table; free some space")
 
 const (
-	// A sweep leaves one part in spareShare of the disk free, but at most maxSpareBytes.
+	// A compaction leaves one part in spareShare of the disk free, but at most maxSpareBytes. A flush,
+	// which frees a log, leaves a quarter of that. So a commit does not fail because of either.
 	spareShare    = 32
 	maxSpareBytes = 256 << 20
 	// spareCheckBytes is how much is written between two looks at the free space.
@@ -103,9 +126,10 @@ const (
 // sparingFile is a file that fails before it fills the disk.
 type sparingFile struct {
 	vfs.File
-	fs        vfs.FS
-	dir       string
-	unchecked int
+	fs         vfs.FS
+	dir        string
+	compaction bool
+	unchecked  int
 }
 
 // Write implements vfs.File.
@@ -113,8 +137,12 @@ func (f *sparingFile) Write(b []byte) (int, error) {
 	if f.unchecked += len(b); f.unchecked >= spareCheckBytes {
 		f.unchecked = 0
 		usage, err := f.fs.GetDiskUsage(f.dir)
-		if err == nil && usage.AvailBytes < uint64(len(b))+min(usage.TotalBytes/spareShare, maxSpareBytes) {
+		switch spare := min(usage.TotalBytes/spareShare, maxSpareBytes); {
+		case err != nil:
+		case f.compaction && usage.AvailBytes < uint64(len(b))+spare:
 			return 0, errNoSpareSpace
+		case usage.AvailBytes < uint64(len(b))+spare/4:
+			return 0, fmt.Errorf("write table: %w", syscall.ENOSPC)
 		}
 	}
 	return f.File.Write(b)

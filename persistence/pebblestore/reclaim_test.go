@@ -186,3 +186,28 @@ func TestPurgeSparesSpace(t *testing.T) {
 		t.Errorf("tables of %d bytes are left", size)
 	}
 }
+
+// Tables of which everything is deleted go even if there is no space to rewrite any.
+func TestDeadTablesNeedNoSpace(t *testing.T) {
+	skipIfHurried(t)
+	t.Parallel()
+	fs := tightFS{FS: vfs.NewMem(), free: new(atomic.Uint64)}
+	fs.free.Store(100 * mib)
+	s := openWithDelay(t, fs, time.Hour)
+	rooms := fillRooms(t, s, "job", 28)
+	must(t, s.Settle())
+	kept := rooms[:2]
+	for _, r := range rooms[2:] {
+		commit(t, s, r.forget())
+	}
+	fs.free.Store(9 * mib)
+	s.Tidy()
+	wait.Until(t, "a table is gone", func() bool { return tableBytes(t, fs) < 22*mib })
+	must(t, s.Close())
+	s = openWithDelay(t, fs, time.Hour)
+	for _, r := range kept {
+		if st, err := s.Load(r.key); err != nil || st.Storage.Bytes() != r.storage.Bytes() {
+			t.Errorf("room %s: %+v, %v", r.key, st, err)
+		}
+	}
+}

@@ -93,6 +93,7 @@ func wrongRooms(d *pebblestore.Draft, writes []persistence.Write) (wrong []persi
 // TestBackupOfDamagedTable flips bits all over a table, two at a time. The backup names exactly the rooms
 // that it lacks, and has most of the others. The backup of another node fills them in.
 func TestBackupOfDamagedTable(t *testing.T) {
+	skipIfHurried(t)
 	t.Parallel()
 	dir, writes := t.TempDir(), manyRooms()
 	s := filled(t, dir, writes...)

@@ -137,7 +137,6 @@ func (s *Store) withToken(rewrite func() error) (err error) {
 			s.fatal(fmt.Errorf("pebble: %v", r))
 			err = s.failure()
 		}
-		s.files.spareSpace.Store(false)
 		s.writing.Lock()
 		defer s.writing.Unlock()
 		err = errors.Join(err, s.planNextLocked(err != nil))
@@ -146,7 +145,9 @@ func (s *Store) withToken(rewrite func() error) (err error) {
 	if err := cmp.Or(s.failure(), s.Damage()); err != nil {
 		return err
 	}
-	s.files.spareSpace.Store(true)
+	if err := s.makeSpace(w.ctx); err != nil {
+		return err
+	}
 	return rewrite()
 }
 
