@@ -24,11 +24,17 @@ type Feed struct {
 	end     *fanout.Reason           // guarded by mu; nil before Close
 }
 
-// NewFeed returns a feed without streams. An event may have up to MaxAnswer bytes.
+// NewFeed returns a feed without streams. An event may have up to 12 MiB.
 func (s *System) NewFeed() *Feed {
-	limits := fanout.Limits{Messages: s.cfg.QueueMessages, Bytes: max(s.cfg.QueueBytes, 2*MaxAnswer)}
+	limits := fanout.Limits{Messages: s.cfg.QueueMessages, Bytes: max(s.cfg.QueueBytes, feedBytes)}
 	return &Feed{system: s, log: fanout.NewLog(limits, nil), streams: make(map[*feedStream]struct{})}
 }
+
+// feedBytes is how far a stream may be behind its feed.
+const feedBytes = 16 << 20
+
+// Heartbeat returns after how much silence the program should send a heartbeat.
+func (f *Feed) Heartbeat() time.Duration { return f.system.cfg.Heartbeat }
 
 // Append sends rendered events to all streams. It does not wait for them.
 func (f *Feed) Append(events []byte) { f.log.Append(fanout.Frame{Chunk: fanout.NewChunk(events)}) }
@@ -59,12 +65,12 @@ type FeedStream struct {
 	Closed func()        // called once when the stream has ended; must not block
 }
 
-// Attach begins a stream at a place. It does not block.
+// Attach begins a stream at a place. It does not block. The body ends properly also when the node stops.
 func (f *Feed) Attach(place uint64, s FeedStream) {
 	owner := &feedStream{feed: f, closed: s.Closed}
 	f.system.engine.Add(fanout.Spec{
 		Conn: s.Conn, Head: s.Head, First: s.First, Chunked: s.Chunks, Log: f.log, From: place, Policy: fanout.Close,
-		TTL: s.TTL, Owner: owner, Started: owner.started,
+		TTL: s.TTL, Complete: true, Owner: owner, Started: owner.started,
 	})
 }
 

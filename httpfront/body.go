@@ -10,6 +10,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/parlor-sse/parlor/actors"
+	"github.com/parlor-sse/parlor/actors/durable"
 	"github.com/parlor-sse/parlor/persistence/memory"
 )
 
@@ -21,7 +23,23 @@ func (s *Server) headReceived(h *fasthttp.RequestHeader) fasthttp.RequestConfig 
 	}
 	limit := s.maxBody(h)
 	reserveBody(s.cfg.Guard, h, limit)
-	return fasthttp.RequestConfig{ReadTimeout: s.cfg.BodyTimeout, MaxRequestBodySize: limit}
+	return fasthttp.RequestConfig{ReadTimeout: s.bodyTime(h, limit), MaxRequestBodySize: limit}
+}
+
+// streamedBodyTime is how many times Config.BodyTimeout an append may take that is sent while it is made.
+const streamedBodyTime = 30
+
+// bodyTime returns how long the body of a request may take. Appends to durable streams, whose limit is above
+// all others, get more time: they may be large, or be the output of a program that is still running.
+func (s *Server) bodyTime(h *fasthttp.RequestHeader, limit int) time.Duration {
+	switch size := h.ContentLength(); {
+	case limit != durable.MaxAppend || size > limit:
+		return s.cfg.BodyTimeout
+	case size == -1:
+		return streamedBodyTime * s.cfg.BodyTimeout
+	default:
+		return time.Duration(1+size/(256<<10)) * s.cfg.BodyTimeout
+	}
 }
 
 // answerExpect answers the header Expect: a client with a body that is too large is refused before it
@@ -73,6 +91,9 @@ func (s *Server) refusalOfParser(h *fasthttp.RequestHeader, err error) refusal {
 			status: 431, code: "head_too_large", close: true,
 			message: "The request line and headers are larger than the " + byteSize(s.cfg.MaxHead) + " that this server allows.",
 		}
+	case errors.Is(err, fasthttp.ErrBodyTooLarge) && h.ContentLength() == 0: // fasthttp has forgotten the path
+		return bodyTooLarge(0).withMessage("The body is larger than this path allows: " + byteSize(s.cfg.MaxBody) + " for a message, " +
+			byteSize(actors.MaxBody) + " for a request to a room, and " + byteSize(durable.MaxAppend) + " for an append to a durable stream.")
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
 		return bodyRefused(h, s.maxBody(h))
 	case errors.Is(err, fasthttp.ErrorInvalidURI):

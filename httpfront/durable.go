@@ -55,6 +55,9 @@ func (d *durableAPI) forward(rq *request) error {
 	want := accessPublish
 	if rq.ctx.IsHead() {
 		want = accessSubscribe
+		if err := d.auth.redeem(rq); err != nil {
+			return err
+		}
 	}
 	path, room, err := d.roomOf(rq, want)
 	if err != nil {
@@ -68,10 +71,15 @@ func (d *durableAPI) forward(rq *request) error {
 			return err
 		}
 	}
-	c := actors.Call{Room: room, Target: "/"}
+	body := rq.ctx.Request.Body()
+	if coding := rq.ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); len(body) > 0 && len(coding) > 0 && !strings.EqualFold(string(coding), "identity") {
+		return errEncoding
+	}
+	c := actors.Call{Room: room, Target: "/", Body: []byte{}} // the body may be too large for one call
 	if err := rq.complete(&c); err != nil {
 		return err
 	}
+	c.Body = bytes.Clone(body)
 	c.Header.Del(durable.HeaderForkedRoom)
 	if c.Header.Del(durable.HeaderPath); len(path) <= durable.MaxPath {
 		c.Header.Set(durable.HeaderPath, path)
@@ -83,7 +91,7 @@ func (d *durableAPI) forward(rq *request) error {
 		}
 		c.Header.Set(durable.HeaderForkedRoom, source.Name)
 	}
-	reply, err := d.call(d.rooms.ctx, c)
+	reply, err := durable.Send(d.rooms.ctx, d.call, c)
 	if err != nil {
 		return err
 	}
@@ -155,7 +163,7 @@ func (d *durableAPI) call(ctx context.Context, c actors.Call) (actors.Reply, err
 	ctx, cancel := context.WithTimeout(ctx, d.rooms.timeout+d.rooms.callLimit(c.Room.Kind))
 	defer cancel()
 	reply, err := d.rooms.Call(ctx, c)
-	reads := c.Method == http.MethodGet || c.Method == http.MethodHead
+	reads := c.Method == http.MethodGet || c.Method == http.MethodHead || c.Method == http.MethodPatch // which sends a body ahead
 	switch {
 	case err == nil:
 		return reply, nil
@@ -169,6 +177,14 @@ func (d *durableAPI) call(ctx context.Context, c actors.Call) (actors.Reply, err
 func (d *durableAPI) readPiece(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
 	return readInMemory(d.limits.guard, func() (durable.Piece, int, error) {
 		p, err := durable.Read(ctx, d.call, room, offset)
+		return p, len(p.Data), err
+	})
+}
+
+// readEvents is readPiece for an event stream.
+func (d *durableAPI) readEvents(ctx context.Context, room persistence.RoomKey, offset string) (durable.Piece, error) {
+	return readInMemory(d.limits.guard, func() (durable.Piece, int, error) {
+		p, err := durable.ReadText(ctx, d.call, room, offset)
 		return p, len(p.Data), err
 	})
 }
@@ -191,7 +207,7 @@ func (d *durableAPI) answerRead(rq *request) error {
 		return err
 	}
 	if err := d.auth.redeem(rq); err != nil && live == liveSSE {
-		return d.streams.refuse(rq, d.headKey(rq), err)
+		return d.refuseFollowing(rq, err)
 	} else if err != nil {
 		return err
 	}
@@ -223,7 +239,7 @@ func (d *durableAPI) answerRead(rq *request) error {
 // the request.
 func (d *durableAPI) answerPiece(rq *request, p *durable.Piece, offset string) {
 	if offset != durable.Now {
-		tag := tagOf(p)
+		tag := p.Tag()
 		rq.ctx.Response.Header.Set(fasthttp.HeaderETag, tag)
 		if bytes.Contains(rq.ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), []byte(tag)) {
 			rq.ctx.SetStatusCode(http.StatusNotModified)
@@ -232,20 +248,7 @@ func (d *durableAPI) answerPiece(rq *request, p *durable.Piece, offset string) {
 	}
 	data := p.Body()
 	d.metrics.read.Add(float64(len(data)))
-	rq.ctx.Response.SetBodyRaw(data)
-}
-
-// tagOf returns the entity tag of a piece. It covers the headers, too, because a cache keeps those that
-// an answer with 304 does not have.
-func tagOf(p *durable.Piece) string {
-	end := ""
-	switch {
-	case p.Closed:
-		end = ":c"
-	case p.UpToDate:
-		end = ":u"
-	}
-	return fmt.Sprintf(`"%s:%s:%s%s"`, p.Stream, p.From, p.To, end)
+	d.answerData(rq, data)
 }
 
 // describePiece sets the headers of an answer with the piece.
@@ -268,7 +271,7 @@ func (d *durableAPI) poll(rq *request, room persistence.RoomKey, offset string, 
 	}
 	h := &rq.ctx.Response.Header
 	h.Set(fasthttp.HeaderCacheControl, cacheNever)
-	ctx, cancel := context.WithTimeout(d.rooms.ctx, pollTime)
+	ctx, cancel := context.WithTimeout(d.rooms.ctx, beforeExpiry(pollTime, p.TTL))
 	defer cancel()
 	for len(p.Data) == 0 && !p.Closed {
 		err := d.wait(ctx, room, p.Last)

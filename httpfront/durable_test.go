@@ -229,17 +229,17 @@ func TestDurableLimits(t *testing.T) {
 			t.Errorf("rate of a sender: %d %s, want %d", r.status, r.body, want)
 		}
 	}
-	const live = "?offset=-1&live=sse"
+	const live, source = "?offset=-1&live=sse", "Accept: text/event-stream\r\n"
 	addr = limited(func(c *httpfront.Config) { c.MaxStreamsPerRoom = 1 })
 	follow(t, urlOf(t, addr)+one, "", "")
-	if opens(t, addr, one+live, "") || !opens(t, addr, two+live, "") {
+	if opens(t, addr, one+live, source) || !opens(t, addr, two+live, "") {
 		t.Error("only one reader of each stream should be allowed")
 	}
 	addr = limited(func(c *httpfront.Config) {
 		c.MaxStreamsPerIP, c.TrustedProxies = 1, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	})
 	from := "X-Forwarded-For: 192.0.2.7\r\n"
-	if !opens(t, addr, one+live, from) || opens(t, addr, two+live, from) || !opens(t, addr, two+live, "X-Forwarded-For: 192.0.2.8\r\n") {
+	if !opens(t, addr, one+live, from) || opens(t, addr, two+live, from+source) || !opens(t, addr, two+live, "X-Forwarded-For: 192.0.2.8\r\n") {
 		t.Error("only one reader of each address should be allowed")
 	}
 }

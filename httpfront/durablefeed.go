@@ -33,11 +33,12 @@ type feed struct {
 	reading sync.Mutex // held while a piece is read and passed on
 
 	mu     sync.Mutex
-	begin  string // guarded by mu; offset of the first piece; empty before the first client has reached the end
-	at     string // guarded by mu; offset up to which out has the stream
-	last   string // guarded by mu; id of the room's newest message then
-	closed bool   // guarded by mu; out has everything
-	cursor int64  // guarded by mu; greater than those that the clients came with
+	begin  string        // guarded by mu; offset of the first piece; empty before the first client has reached the end
+	at     string        // guarded by mu; offset up to which out has the stream
+	last   string        // guarded by mu; id of the room's newest message then
+	closed bool          // guarded by mu; out has everything
+	ttl    time.Duration // of the stream; static after the feed has begun
+	cursor int64         // guarded by mu; greater than those that the clients came with
 }
 
 // feedOf returns the feed of a stream, and adds a reference to it.
@@ -82,12 +83,12 @@ func (f *feed) removeLocked() {
 // has joined, and has to be attached at the place. Otherwise the stream is closed, or the client has
 // to read on before it joins.
 func (f *feed) join(offset, cursor string) (p durable.Piece, place uint64, joined bool, err error) {
-	for {
+	for before := ""; ; {
 		var begin string
 		if place, begin, err = f.reserve(cursor); err != nil {
 			return p, 0, false, err
 		}
-		if p, err = f.api.readPiece(f.api.rooms.ctx, f.room, offset); err != nil || p.Closed {
+		if p, err = f.api.readEvents(f.api.rooms.ctx, f.room, offset); err != nil || p.Closed {
 			break
 		}
 		if begin == "" {
@@ -99,7 +100,12 @@ func (f *feed) join(offset, cursor string) (p durable.Piece, place uint64, joine
 		if p.Until(begin) {
 			return p, place, true, nil
 		}
+		if begin == before { // the feed holds back the beginning of a character, and the client is within that
+			p.Data, p.To = nil, begin
+			return p, place, true, nil
+		}
 		// The client is ahead of the feed, which has to catch up first.
+		before = begin
 		f.out.Release(place)
 		if err = f.advance(); err != nil {
 			return p, 0, false, err
@@ -136,7 +142,7 @@ func (f *feed) start(p *durable.Piece) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.begin == "" && p.UpToDate {
-		f.begin, f.at, f.last = p.To, p.To, p.Last
+		f.begin, f.at, f.last, f.ttl = p.To, p.To, p.Last, p.TTL
 		go f.run()
 	}
 	return f.begin
@@ -168,10 +174,11 @@ func (f *feed) state() (last string, closed bool) {
 	return f.last, f.closed
 }
 
-// wait waits until the room has sent a message after the last one. Meanwhile it sends heartbeats.
+// wait waits until the room has sent a message after the last one, or a stream with a TTL has to be read
+// again. Meanwhile it sends heartbeats.
 func (f *feed) wait(last string) error {
 	for {
-		quiet, cancel := context.WithTimeout(f.ctx, heartbeatAfter)
+		quiet, cancel := context.WithTimeout(f.ctx, beforeExpiry(f.out.Heartbeat(), f.ttl))
 		err := f.api.wait(quiet, f.room, last)
 		silent := quiet.Err() != nil
 		cancel()
@@ -179,6 +186,9 @@ func (f *feed) wait(last string) error {
 			return err
 		}
 		f.out.Append(sse.AppendCommentLine(nil, "heartbeat"))
+		if f.ttl > 0 {
+			return nil
+		}
 	}
 }
 
@@ -192,7 +202,7 @@ func (f *feed) advance() error {
 	if closed {
 		return nil
 	}
-	p, err := f.api.readPiece(f.ctx, f.room, at)
+	p, err := f.api.readEvents(f.ctx, f.room, at)
 	if err != nil {
 		return err
 	}

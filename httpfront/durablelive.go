@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -15,14 +16,22 @@ import (
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/actors/durable"
+	"github.com/parlor-sse/parlor/actors/sse"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
 const (
-	pollTime       = 4 * time.Second  // after which a long poll ends without data; some clients give up after 5 s
-	followTime     = time.Minute      // after which an event stream ends at the latest, so that clients come back through caches
-	heartbeatAfter = 15 * time.Second // after which a silent event stream gets a comment
+	pollTime   = 4 * time.Second // after which a long poll ends without data; some clients give up after 5 s
+	followTime = time.Minute     // after which an event stream ends at the latest, so that clients come back through caches
 )
+
+// beforeExpiry returns how long a live reader may wait. It reads again in time to keep a stream with a TTL.
+func beforeExpiry(wait, ttl time.Duration) time.Duration {
+	if ttl == 0 {
+		return wait
+	}
+	return min(wait, ttl/3)
+}
 
 // follow answers with an event stream that has the data from an offset on, and then what is
 // appended.
@@ -34,7 +43,7 @@ func (d *durableAPI) follow(rq *request, room persistence.RoomKey, offset string
 	key := d.headKey(rq)
 	f, err := d.beginFollowing(rq, room, offset, cursor)
 	if err != nil {
-		return d.streams.refuse(rq, key, err)
+		return d.refuseFollowing(rq, err)
 	}
 	if f.piece.Closed && len(f.piece.Data) == 0 && len(rq.ctx.Request.Header.Peek(headerLastID)) > 0 {
 		f.close()
@@ -51,6 +60,32 @@ func (d *durableAPI) follow(rq *request, room persistence.RoomKey, offset string
 	}
 	rq.hijack(f.run)
 	return nil
+}
+
+// refuseFollowing handles the error of an event stream that could not begin, and returns it. An EventSource
+// gives up after any status but 200, so after a temporary error it gets a body that tells it to come back.
+// Other clients get the status: those of the protocol repeat the request then.
+func (d *durableAPI) refuseFollowing(rq *request, err error) error {
+	_, byRoom := errors.AsType[*actors.Refusal](err)
+	status := refusalOf(err).status
+	if byRoom || status < 500 && status != http.StatusTooManyRequests || !strings.Contains(joinedHeader(rq.ctx, fasthttp.HeaderAccept), typeStream) {
+		return err
+	}
+	key, cfg := d.headKey(rq), d.streams.cfg
+	rq.hijack(func(conn net.Conn) {
+		retry := sse.AppendRetry(nil, cfg.RetryMin+rand.N(cfg.RetryMax-cfg.RetryMin+1))
+		_, _ = d.streams.write(conn, d.streams.heads.get(key), retry, key.chunked) // it fails only if the client has gone
+		endBody(conn, key.chunked)
+	})
+	return err
+}
+
+// endBody ends an event stream properly. Clients of the protocol come back after that, and fail otherwise.
+func endBody(conn net.Conn, chunked bool) {
+	if chunked {
+		_, _ = io.WriteString(conn, "0\r\n\r\n") // it fails only if the client has gone
+	}
+	_ = conn.Close()
 }
 
 // headKey returns the key of the head of a durable stream.
@@ -112,11 +147,7 @@ func (f *follower) read(offset string) (err error) {
 func (f *follower) run(conn net.Conn) {
 	for !f.joined {
 		if !f.send(conn) || f.piece.Closed || !time.Now().Before(f.end) || f.read(f.piece.To) != nil {
-			// The client comes back, unless the stream is closed.
-			if f.chunked {
-				_, _ = io.WriteString(conn, "0\r\n\r\n") // it fails only if the client has gone
-			}
-			_ = conn.Close()
+			endBody(conn, f.chunked) // the client comes back, unless the stream is closed
 			f.close()
 			return
 		}
@@ -131,7 +162,7 @@ func (f *follower) run(conn net.Conn) {
 
 // send sends the piece to a client that has not joined the feed.
 func (f *follower) send(conn net.Conn) bool {
-	n, err := f.feed.api.streams.write(conn, f.head, renderPiece(&f.piece, durable.Cursor(f.cursor)), f.chunked)
+	n, err := f.feed.api.streams.write(steadyConn{conn, f.feed.api.streams.cfg.WriteTimeout}, f.head, renderPiece(&f.piece, durable.Cursor(f.cursor)), f.chunked)
 	f.head = nil
 	f.feed.api.metrics.read.Add(float64(n))
 	return err == nil
@@ -182,6 +213,6 @@ func appendDurable(dst []byte, name, id string, data []byte) []byte {
 
 // isText reports whether data of this type can be sent in an event without base64.
 func isText(contentType string) bool {
-	t := strings.ToLower(contentType)
-	return strings.HasPrefix(t, "text/") || strings.HasPrefix(t, typeJSON)
+	t, _, _ := strings.Cut(strings.ToLower(contentType), ";")
+	return strings.HasPrefix(t, "text/") || strings.TrimSpace(t) == typeJSON
 }

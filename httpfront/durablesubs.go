@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -104,7 +105,30 @@ func (d *durableAPI) createSubscription(rq *request) error {
 	if !d.mayUse(rq, durable.Scope{Pattern: c.Pattern, Streams: c.Streams, Wake: c.WakeStream}, true) {
 		return accessRefused(rq.claims)
 	}
-	return rq.answerSubscription(d.subscriptions().Create(d.rooms.ctx, id, rq.origin()+durablePath, c))
+	m := d.subscriptions()
+	if m.User = creatorOf(rq); m.User != "" { // the answer for one that exists describes it, and changes its callback
+		if scope, err := m.Scope(d.rooms.ctx, id); err == nil && !d.mayManage(rq, scope) {
+			return accessRefused(rq.claims)
+		}
+	}
+	return rq.answerSubscription(m.Create(d.rooms.ctx, id, rq.origin()+durablePath, c))
+}
+
+// creatorOf returns who the client is: the subject of its token, or else the token. It is "" without a token.
+func creatorOf(rq *request) string {
+	switch {
+	case rq.claims == nil:
+		return ""
+	case rq.claims.Subject != "":
+		return "user " + rq.claims.Subject
+	}
+	return fmt.Sprintf("token %x", rq.claims.Token)
+}
+
+// mayManage reports whether a client may see and change a subscription with a webhook, whose URL is often a
+// secret: it has created the subscription, or may append to all of its streams.
+func (d *durableAPI) mayManage(rq *request, scope durable.Scope) bool {
+	return scope.Wake != "" || scope.Creator == "" || scope.Creator == creatorOf(rq) || d.mayAccess(rq, scope, accessPublish)
 }
 
 func (d *durableAPI) describeSubscription(rq *request) error {
@@ -181,7 +205,7 @@ func (d *durableAPI) useSubscription(rq *request, change bool, do func(ctx conte
 		if err != nil {
 			return rq.answerSubscription(actors.Reply{}, err)
 		}
-		if !d.mayUse(rq, scope, change) { // as if there were none
+		if !d.mayUse(rq, scope, change) || !d.mayManage(rq, scope) { // as if there were none
 			return rq.answerSubscription(actors.Reply{}, durable.ErrNoSubscription)
 		}
 		version = scope.Version
@@ -192,23 +216,28 @@ func (d *durableAPI) useSubscription(rq *request, change bool, do func(ctx conte
 // mayUse reports whether a client may use a subscription. It has to be allowed to read all that the
 // subscription can follow. To change it, the client has to be allowed to append to the wake stream.
 func (d *durableAPI) mayUse(rq *request, scope durable.Scope, change bool) bool {
-	may := func(want access, path string) bool { return d.auth.authorizeDurable(rq, want, path) == nil }
+	if change && scope.Wake != "" && d.auth.authorizeDurable(rq, accessPublish, scope.Wake) != nil {
+		return false
+	}
+	return d.mayAccess(rq, scope, accessSubscribe)
+}
+
+// mayAccess reports whether a client has this access to all streams that a subscription can follow.
+func (d *durableAPI) mayAccess(rq *request, scope durable.Scope, want access) bool {
+	may := func(path string) bool { return d.auth.authorizeDurable(rq, want, path) == nil }
 	for _, path := range scope.Streams {
-		if !may(accessSubscribe, path) {
+		if !may(path) {
 			return false
 		}
-	}
-	if change && scope.Wake != "" && !may(accessPublish, scope.Wake) {
-		return false
 	}
 	if scope.Pattern == "" {
 		return true
 	}
 	prefix := scope.Pattern.Prefix()
 	if prefix == string(scope.Pattern) {
-		return may(accessSubscribe, prefix)
+		return may(prefix)
 	}
 	// The token has to grant all paths that begin with the prefix.
 	bare := strings.TrimSuffix(prefix, "/") // which a/** matches, too
-	return may(accessSubscribe, prefix+anyPath) && (bare == "" || !scope.Pattern.Match(bare) || may(accessSubscribe, bare))
+	return may(prefix+anyPath) && (bare == "" || !scope.Pattern.Match(bare) || may(bare))
 }

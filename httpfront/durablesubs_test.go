@@ -26,7 +26,8 @@ func TestSubscriptionRights(t *testing.T) {
 	create := func(pattern, streams, wake string) string {
 		return fmt.Sprintf(`{"type":"pull-wake","pattern":%q,"streams":%s,"wake_stream":%q}`, pattern, streams, wake)
 	}
-	const own = `["ann/7"]`
+	other := token("", "ann/* bob/*")
+	const own, hook = `["ann/7"]`, `{"type":"webhook","pattern":"ann/*","webhook":{"url":"http://localhost:1/"}}`
 	for _, tt := range []struct {
 		method, path, token, body string
 		want                      int
@@ -37,7 +38,7 @@ func TestSubscriptionRights(t *testing.T) {
 		{"PUT", "s", bob, create("bob/*", "[]", "ann/wake"), 403},
 		{"PUT", "s", ann, create("*/ann", "[]", "ann/wake"), 403},
 		{"PUT", "s", ann, create("**", "[]", "ann/wake"), 403},
-		{"PUT", "s", ann, create("a*", "[]", "ann/wake"), 403},
+		{"PUT", "s", ann, create("ann/eu-*", "[]", "ann/wake"), 400},
 		{"PUT", "s", reader, create("ann/*", "[]", "ann/wake"), 403},
 		{"PUT", "s", ann, create("ann/*", own, "ann/wake"), 201},
 		{"PUT", "s", ann, create("ann/*", own, "ann/wake"), 200},
@@ -59,6 +60,12 @@ func TestSubscriptionRights(t *testing.T) {
 		{"DELETE", "s", reader, "", 404},
 		{"DELETE", "s", ann, "", 204},
 		{"GET", "s", ann, "", 404},
+		{"PUT", "hook", reader, hook, 201},
+		{"GET", "hook", other, "", 404},
+		{"PUT", "hook", other, hook, 403},
+		{"DELETE", "hook", other, "", 404},
+		{"GET", "hook", reader, "", 200},
+		{"DELETE", "hook", ann, "", 204},
 	} {
 		header := []string{"Content-Type", "application/json"}
 		if tt.token != "" {

@@ -94,9 +94,12 @@ func (s *Server) durableRoutes() (routes []route) {
 	for _, method := range []string{
 		fasthttp.MethodGet, fasthttp.MethodHead, fasthttp.MethodPut, fasthttp.MethodPost, fasthttp.MethodDelete,
 	} {
-		r := route{method: method, pattern: durablePath + "{path...}", handle: d.forward, answers: typeAny, maxBody: actors.MaxBody, customCode: true}
+		r := route{method: method, pattern: durablePath + "{path...}", handle: d.forward, answers: typeAny, maxBody: durable.MaxAppend, customCode: true}
+		if method == fasthttp.MethodHead {
+			r.answers = typeStream // so that it takes a ticket, as GET does
+		}
 		if method == fasthttp.MethodGet {
-			r.handle, r.answers = d.read, typeStream // or the data itself
+			r.handle, r.answers, r.maxBody = d.read, typeStream, actors.MaxBody // or the data itself
 			r.about = "Durable Streams: append with POST, and read from any offset"
 		}
 		routes = append(routes, r)

@@ -2,6 +2,7 @@ package httpfront
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"strconv"
 	"strings"
@@ -107,5 +108,8 @@ func (a *ticketAPI) durableClaims(rq *request) (*auth.Claims, error) {
 	only := *rq.claims
 	only.Kinds, only.Subscribe, only.Publish, only.Presence = []string{durable.KindName}, []string{path}, nil, false
 	only.Delete = nil
+	// A backend may get the tickets of all its users with one token. So each stream counts by itself.
+	sum := sha256.Sum256(append(only.Token[:], path...))
+	only.Token = [16]byte(sum[:16])
 	return &only, nil
 }

@@ -3,13 +3,14 @@ package durable
 import (
 	"net/http"
 	"time"
+	"unicode/utf8"
 
 	"github.com/parlor-sse/parlor/actors"
 )
 
 // append answers POST, which appends to the stream, closes it, or both.
 func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
-	body, err := readBody(r)
+	body, err := b.bodyOf(r)
 	if err != nil {
 		return err
 	}
@@ -63,6 +64,9 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 		}
 	}
 	if seq := r.Header.Get(headerSeq); seq != "" {
+		if !utf8.ValidString(seq) { // the state could not keep it byte for byte
+			return badHeader(headerSeq, "has to be ASCII or UTF-8")
+		}
 		if seq <= s.Seq {
 			return conflict(w, "stream_seq", "Stream-Seq has to be greater than that of the last append.")
 		}
@@ -90,7 +94,7 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 // saveAsUsed saves the state, and restarts the TTL if the stream has one.
 func (s *state) saveAsUsed(ctx *actors.Context) error {
 	if s.TTL != nil {
-		s.Used = time.Now().UnixMilli()
+		s.Used = max(s.Used, time.Now().UnixMilli())
 	}
 	return s.save(ctx)
 }
@@ -102,13 +106,13 @@ func (s *state) answer(w http.ResponseWriter, status int) {
 }
 
 // refuseClosed answers an append to a closed stream. The request that has closed it, and others
-// that only want to close it, succeed again.
+// without a producer that only want to close it, succeed again.
 func (s *state) refuseClosed(from *producerMark, closeOnly bool, w http.ResponseWriter) error {
 	same := from != nil && s.Closer != nil && *from == *s.Closer
 	if same {
 		from.describe(w.Header(), from.Seq)
 	}
-	if same || closeOnly {
+	if same || closeOnly && from == nil {
 		s.answer(w, http.StatusNoContent)
 		return nil
 	}

@@ -51,11 +51,16 @@ var errOwnWakeStream = &Problem{http.StatusBadRequest, "INVALID_REQUEST", "A sub
 // ParseConfig reads what a client wants. Local is true if the client runs on the server's machine, so
 // that localhost means the same to both. Errors are a *Problem.
 func ParseConfig(body []byte, local bool) (c Config, err error) {
-	if err := json.Unmarshal(body, &c); err != nil {
+	if err := decodeJSON(body, &c); err != nil {
 		return c, invalid("The body is not the JSON of a subscription: %v.", err)
 	}
 	if c.Pattern = Glob(strings.Trim(string(c.Pattern), "/")); len(c.Pattern) > MaxPath {
 		return c, invalid("pattern may have at most %d bytes.", MaxPath)
+	}
+	for segment := range strings.SplitSeq(string(c.Pattern), "/") {
+		if strings.Contains(segment, "*") && segment != "*" && segment != "**" {
+			return c, invalid("In a pattern, * and ** stand for whole segments of a path, so %q would match only itself.", segment)
+		}
 	}
 	if c.Streams, err = parsePaths(c.Streams); err != nil {
 		return c, err
@@ -93,7 +98,7 @@ func ParseConfig(body []byte, local bool) (c Config, err error) {
 // ParseStreams reads the paths that a client wants to add to a subscription. Errors are a *Problem.
 func ParseStreams(body []byte) ([]string, error) {
 	var q struct{ Streams []string }
-	if err := json.Unmarshal(body, &q); err != nil || len(q.Streams) == 0 {
+	if err := decodeJSON(body, &q); err != nil || len(q.Streams) == 0 {
 		return nil, invalid(`The body has to be {"streams":["PATH", …]}.`)
 	}
 	return parsePaths(q.Streams)

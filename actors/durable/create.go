@@ -16,7 +16,7 @@ func (b *stream) create(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 	if err != nil {
 		return err
 	}
-	body, err := readBody(r)
+	body, err := b.bodyOf(r)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func wantedState(h http.Header) (*state, error) {
 	if from := h.Get(headerForkedFrom); from != "" {
 		s.Source = &source{Room: h.Get(HeaderForkedRoom), Offset: h.Get(headerForkOffset)}
 		if sub := h.Get(headerForkSub); sub != "" {
-			n, ok := wholeNumber(sub, maxAppend)
+			n, ok := wholeNumber(sub, MaxAppend)
 			if !ok {
 				return nil, badHeader(headerForkSub, "has to be a number, without a sign and without leading zeros")
 			}

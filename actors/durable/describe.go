@@ -26,6 +26,7 @@ type createRequest struct {
 	Root   string `json:"root"`
 	Key    string `json:"key"` // id of the key that signs webhooks now
 	Config Config `json:"config"`
+	User   string `json:"user,omitempty"`
 }
 
 // create stores a new subscription, or confirms one with the same configuration.
@@ -45,7 +46,7 @@ func (b subscription) create(ctx *actors.Context, s *record, w http.ResponseWrit
 		q.Config.Streams = nil // links have them
 		s = &record{
 			ID: q.ID, Instance: rand.Text(), Created: time.Now().UTC().Format("2006-01-02T15:04:05.000Z"),
-			Config: q.Config, Hash: hash, Root: q.Root, Secret: []byte(rand.Text() + rand.Text()),
+			Config: q.Config, Hash: hash, Root: q.Root, Creator: q.User, Secret: []byte(rand.Text() + rand.Text()),
 		}
 		if err := s.linkAll(ctx, streams); err != nil {
 			return err
@@ -118,14 +119,15 @@ func (s *record) answer(ctx *actors.Context, w http.ResponseWriter, status int, 
 type Scope struct {
 	Version string   `json:"version"` // changes with the rest, and when another subscription gets the same id
 	Pattern Glob     `json:"pattern"`
-	Streams []string `json:"streams"` // those that were named
-	Wake    string   `json:"wake"`    // the wake stream; may be empty
+	Streams []string `json:"streams"`           // those that were named
+	Wake    string   `json:"wake"`              // the wake stream; may be empty
+	Creator string   `json:"creator,omitempty"` // Manager.User; empty if it is unknown
 }
 
 func (s *record) version() string { return fmt.Sprint(s.Instance, ".", s.Change) }
 
 func (s *record) answerScope(ctx *actors.Context, w http.ResponseWriter) error {
-	scope := Scope{Version: s.version(), Pattern: s.Config.Pattern, Wake: s.Config.WakeStream}
+	scope := Scope{Version: s.version(), Pattern: s.Config.Pattern, Wake: s.Config.WakeStream, Creator: s.Creator}
 	links, err := allLinks(ctx)
 	for _, l := range links {
 		if l.Type == explicit {

@@ -47,8 +47,9 @@ func (l Limits) Kind() actors.Kind {
 // stream is the behaviour of a room that is a stream. What has to last is in storage.
 type stream struct {
 	Limits
-	moves *moves
-	era   ownEra
+	moves   *moves
+	era     ownEra
+	uploads map[string]*upload // by the hash of the body
 }
 
 // Fetch answers a request of the protocol, or of another room or a reader that continues here.
@@ -67,6 +68,8 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 		return readInherited(ctx, s, w, r)
 	case locatePath:
 		return answerLocate(ctx, s, w, r)
+	case uploadPath:
+		return b.receive(w, r)
 	case idPath:
 		return answerID(s, w)
 	case itemsPath:
@@ -77,6 +80,9 @@ func (b *stream) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Reque
 		return storePart(ctx, s, w, r)
 	case releasePath:
 		return dropFork(ctx, s, w, r)
+	}
+	if tags := r.Header.Values("If-Match"); len(tags) > 0 && r.Method != http.MethodGet && r.Method != http.MethodHead && !s.matches(tags) {
+		return errChanged
 	}
 	if r.Method == http.MethodPut {
 		return b.create(ctx, s, w, r)

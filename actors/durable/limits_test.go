@@ -23,7 +23,6 @@ func TestLimits(t *testing.T) {
 	n.want(http.StatusInsufficientStorage, "POST", "a", []byte(strings.Repeat("x", 41)), "Content-Type", octets)
 	n.want(http.StatusNoContent, "POST", "a", []byte(strings.Repeat("x", 40)), "Content-Type", octets)
 	n.want(http.StatusInsufficientStorage, "POST", "a", []byte("x"), "Content-Type", octets)
-	n.want(http.StatusRequestEntityTooLarge, "POST", "a", make([]byte, 961<<10), "Content-Type", octets)
 
 	n.want(http.StatusCreated, "PUT", "b", nil, "Content-Type", octets)
 	full = true
@@ -207,4 +206,18 @@ func TestManyProducers(t *testing.T) {
 			t.Errorf("an append of too many producers is answered with %d, want 429", got)
 		}
 	}, durable.Limits{MaxProducers: 100}.Kind())
+}
+
+// TestEveryReadRestartsTheTTL reads soon after the last use, when nothing needs to be stored yet.
+func TestEveryReadRestartsTheTTL(t *testing.T) {
+	t.Parallel()
+	withMachine(t, func(t *testing.T, m *machine) {
+		m.want(http.StatusCreated, "PUT", "s", nil, "Stream-TTL", "1600")
+		for _, pause := range []time.Duration{50, 1599, 99, 1599} {
+			time.Sleep(pause * time.Second)
+			m.want(http.StatusOK, "GET", "s", nil)
+		}
+		time.Sleep(1701 * time.Second)
+		m.want(http.StatusNotFound, "GET", "s", nil)
+	})
 }

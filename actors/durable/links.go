@@ -2,6 +2,7 @@ package durable
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -227,13 +228,18 @@ func allLinks(ctx *actors.Context) ([]streamInfo, error) {
 // maxSnapshot is how many bytes the streams of one wake may have. If more are pending, the next wake has them.
 const maxSnapshot = 96 << 10
 
-// pendingLinks describes the streams with something new, up to maxSnapshot.
-func pendingLinks(ctx *actors.Context) ([]streamInfo, error) {
-	items, err := ctx.Storage().List(actors.ListOptions{Prefix: pendingPrefix, Limit: maxSnapshot / linkSize("")})
-	all, size := []streamInfo{}, 0
-	for _, it := range items {
+// pendingLinks describes the streams with something new, up to maxSnapshot. It goes on where the last wake
+// ended, and sets Reached.
+func (s *record) pendingLinks(ctx *actors.Context) ([]streamInfo, error) {
+	most := maxSnapshot/linkSize("") + 1
+	items, err1 := ctx.Storage().List(actors.ListOptions{Prefix: pendingPrefix, StartAfter: pendingPrefix + s.After, Limit: most})
+	first, err2 := ctx.Storage().List(actors.ListOptions{Prefix: pendingPrefix, End: pendingPrefix + s.After + "\x00", Limit: most})
+	all, size, err := []streamInfo{}, 0, errors.Join(err1, err2)
+	s.Reached = ""
+	for _, it := range append(items, first...) {
 		path := strings.TrimPrefix(it.Key, pendingPrefix)
 		if size += linkSize(path); size > maxSnapshot {
+			s.Reached = all[len(all)-1].Path
 			break
 		}
 		l, _, err := getLink(ctx, path)

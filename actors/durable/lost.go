@@ -65,39 +65,42 @@ func afterHole(ctx context.Context, call Caller, room persistence.RoomKey, hole 
 	return hole
 }
 
-// checkOffset returns nil if the stream has an offset. It asks the stream's room, and then the rooms that
-// have the data before the offset.
+// checkOffset returns nil if the stream has an offset.
 func checkOffset(ctx context.Context, call Caller, room persistence.RoomKey, offset string) error {
 	wanted, _ := parseOffset(offset) // the stream has parsed it
-	var (
-		made  int64        // see state.Made
-		asked *remoteRange // nil for the stream's own room
-	)
-	for query := (url.Values{"offset": {offset}}); ; {
+	switch found, made, err := findOffset(ctx, call, room, wanted); {
+	case err != nil || found == wanted:
+		return err
+	case found.At == wanted.At || wanted.Born < made: // no end of this stream had such an offset
+		return errOldOffset
+	default:
+		return lost(errLostOffset, found)
+	}
+}
+
+// findOffset returns what state.locate does, and state.Made. It asks the stream's room, and then the rooms
+// that have the data before the offset.
+func findOffset(ctx context.Context, call Caller, room persistence.RoomKey, o Offset) (found Offset, made int64, err error) {
+	var asked *remoteRange // nil for the stream's own room
+	for query := (url.Values{"offset": {o.String()}}); ; {
 		reply, err := call(ctx, actors.Call{Room: room, Method: http.MethodGet, Target: locatePath + "?" + query.Encode()})
 		if asked != nil && lacksData(err) {
-			return lost(errHole, asked.to)
-		} else if err != nil {
-			return err
+			err = lost(errHole, asked.to)
 		}
-		h := reply.Header
-		found, _ := parseOffset(h.Get(HeaderNext))
+		if err != nil {
+			return found, made, err
+		}
+		found, _ = parseOffset(reply.Header.Get(HeaderNext))
 		if asked == nil {
-			made, _ = strconv.ParseInt(h.Get(headerMade), 10, 64)
+			made, _ = strconv.ParseInt(reply.Header.Get(headerMade), 10, 64)
 		}
-		deeper, elsewhere := remoteRangeIn(h, found.Born)
-		switch {
-		case elsewhere:
-			if asked != nil && deeper.to.At > asked.to.At { // a fork ends within this part
-				deeper.to = asked.to
-			}
-			asked, room.Name, query = deeper, deeper.room, url.Values{"offset": {found.String()}, "for": {deeper.reader}}
-		case found == wanted:
-			return nil
-		case found.At == wanted.At || wanted.Born < made: // no end of this stream had such an offset
-			return errOldOffset
-		default:
-			return lost(errLostOffset, found)
+		deeper, elsewhere := remoteRangeIn(reply.Header, found.Born)
+		if !elsewhere {
+			return found, made, nil
 		}
+		if asked != nil && deeper.to.At > asked.to.At { // a fork ends within this part
+			deeper.to = asked.to
+		}
+		asked, room.Name, query = deeper, deeper.room, url.Values{"offset": {found.String()}, "for": {deeper.reader}}
 	}
 }

@@ -25,6 +25,8 @@ type Manager struct {
 	Call Caller
 	// Wait waits until a room has sent a message after the one with this id, as actors.System does.
 	Wait func(ctx context.Context, room persistence.RoomKey, after string) error
+	// User stands for the client that creates a subscription, and is returned as Scope.Creator. It may be empty.
+	User string
 }
 
 // StreamRoom returns the room of the stream at a path.
@@ -136,7 +138,7 @@ func (m Manager) Create(ctx context.Context, id, root string, c Config) (actors.
 		return actors.Reply{}, err
 	}
 	key, room := s.current().public().ID, SubscriptionRoom(id)
-	reply, err := m.send(ctx, room, http.MethodPut, "/", "", createRequest{ID: id, Root: root, Key: key, Config: c})
+	reply, err := m.send(ctx, room, http.MethodPut, "/", "", createRequest{ID: id, Root: root, Key: key, Config: c, User: m.User})
 	if err != nil || reply.Status >= http.StatusBadRequest || reply.Header.Get(headerReady) != "" {
 		return reply, err
 	}
@@ -287,7 +289,7 @@ func (m Manager) Report(ctx context.Context, id, path, authorization, key string
 		return reply, err
 	}
 	var q progress
-	if err := json.Unmarshal(body, &q); err != nil {
+	if err := decodeJSON(body, &q); err != nil {
 		return reply, err
 	}
 	var paths []string

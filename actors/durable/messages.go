@@ -5,33 +5,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/parlor-sse/parlor/actors"
 )
 
-func readBody(r *http.Request) ([]byte, error) {
-	if r.Body == nil {
-		return nil, nil
-	}
-	return io.ReadAll(r.Body) // bounded by actors.MaxBody
-}
-
 // contents returns a body as the stream stores it, and how many messages it has. A stream of JSON
 // messages stores each of them with a comma at its end, and the elements of an array as messages.
 func contents(s *state, body []byte) (data []byte, messages int, err error) {
-	if len(body) > maxAppend {
-		return nil, 0, errTooLarge
-	}
 	if !s.json() {
 		return body, 1, nil
 	}
-	if !utf8.Valid(body) || !json.Valid(body) {
-		return nil, 0, errJSON
+	if body, err = cleanJSON(body); err != nil {
+		return nil, 0, actors.Refuse(errJSON.Status, errJSON.Code, fmt.Sprintf("The body is not JSON in UTF-8: %v.", err))
 	}
 	list := []json.RawMessage{body}
 	if bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte{'['}) {
@@ -46,9 +34,6 @@ func contents(s *state, body []byte) (data []byte, messages int, err error) {
 		}
 		out.WriteByte(',')
 	}
-	if out.Len() > maxAppend {
-		return nil, 0, errTooLarge
-	}
 	return out.Bytes(), len(list), nil
 }
 
@@ -61,8 +46,8 @@ func body(contentType string, data []byte) []byte {
 	return append(append(list, bytes.TrimSuffix(data, []byte{','})...), ']')
 }
 
-// maxAppend is the size of the largest append. An answer contains it as a whole.
-const maxAppend = actors.MaxAnswer - 64<<10
+// maxAnswer is how much data one answer of a room has at most. A larger append takes several.
+const maxAnswer = actors.MaxAnswer - 64<<10
 
 // maxPiece is how much of an append is stored under one key. The first byte of a value says whether
 // the append ends there, because offsets and answers only end where an append does.
@@ -109,9 +94,10 @@ func (b *stream) add(ctx *actors.Context, s *state, data []byte) error {
 const targetAnswer = 512 << 10
 
 // data returns what the room itself has from a position on, up to limit, and where that ends. It ends
-// where an append does, or at limit. The room of a part may lack pieces, and then it ends before them.
-func data(ctx *actors.Context, from, limit int64) (out []byte, next int64, err error) {
-	whole, next := 0, from // up to the last append that fits
+// where an append does, or at limit. Only an append that is too large for one answer is cut, and then
+// headerMore is set. The room of a part may lack pieces, and then the data ends before them.
+func data(ctx *actors.Context, h http.Header, from, limit int64) (out []byte, next int64, err error) {
+	whole := 0 // up to the last append that fits
 	out = make([]byte, 0, max(0, min(limit-from, targetAnswer+maxPiece)))
 	err = eachPiece(ctx, from, func(at int64, mark byte, piece []byte) bool {
 		if at >= limit || at > from+int64(len(out)) {
@@ -122,16 +108,20 @@ func data(ctx *actors.Context, from, limit int64) (out []byte, next int64, err e
 		if end > limit {
 			piece, end = piece[:int64(len(piece))-(end-limit)], limit
 		}
-		if whole > 0 && len(out)+len(piece) > maxAppend {
+		if len(out)+len(piece) > actors.MaxAnswer-32<<10 {
+			if whole == 0 {
+				whole = len(out)
+				h.Set(headerMore, "true")
+			}
 			return false
 		}
 		out = append(out, piece...)
 		if mark == ends || end == limit {
-			whole, next = len(out), end
+			whole = len(out)
 		}
 		return end < limit && whole < targetAnswer
 	})
-	return out[:whole], next, err
+	return out[:whole], from + int64(whole), err
 }
 
 // eachPiece calls use for the stored pieces, beginning with the one that contains the position, until

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/parlor-sse/parlor/actors"
 	"github.com/parlor-sse/parlor/persistence"
@@ -16,13 +18,42 @@ import (
 
 // Piece is a part of a stream as clients get it in one answer.
 type Piece struct {
-	Stream   string // id of the stream; a later one with the same path has another
-	Type     string // content type of the stream
-	Data     []byte // as it is stored: see Body
-	From, To string // offsets of the two ends
-	UpToDate bool   // the stream had nothing more
-	Closed   bool   // and never will have
-	Last     string // id of the room's newest message, for actors.System.Wait
+	Stream   string        // id of the stream; a later one with the same path has another
+	Type     string        // content type of the stream
+	Data     []byte        // as it is stored: see Body
+	From, To string        // offsets of the two ends
+	UpToDate bool          // the stream had nothing more
+	Closed   bool          // and never will have
+	Last     string        // id of the room's newest message, for actors.System.Wait
+	TTL      time.Duration // after which the stream is deleted unless it is used; 0 if it has none
+}
+
+// Tag returns the entity tag of an answer with the piece. It covers the headers, too, because a cache keeps
+// those that an answer with 304 does not have.
+func (p *Piece) Tag() string {
+	end := ""
+	switch {
+	case p.Closed:
+		end = ":c"
+	case p.UpToDate:
+		end = ":u"
+	}
+	return fmt.Sprintf(`"%s:%s:%s%s"`, p.Stream, p.From, p.To, end)
+}
+
+// matches reports whether the values of If-Match have the tag of a piece at the stream's end, or *.
+func (s *state) matches(values []string) bool {
+	if s == nil || s.Deleted {
+		return false
+	}
+	for tag := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		tag = strings.TrimSpace(tag)
+		fields := strings.Split(strings.Trim(tag, `"`), ":")
+		if tag == "*" || len(fields) == 4 && fields[0] == s.ID && fields[2] == s.tail() && (fields[3] == "c") == s.Closed {
+			return true
+		}
+	}
+	return false
 }
 
 // Body returns the data as clients get it: JSON messages are the elements of an array.
@@ -58,6 +89,7 @@ func Read(ctx context.Context, call Caller, room persistence.RoomKey, offset str
 
 // readPiece is Read, except that a hole ends with the first part that is lost.
 func readPiece(ctx context.Context, call Caller, room persistence.RoomKey, offset string) (p Piece, err error) {
+	more := false // the data so far ends within an append
 	for p.From = offset; ; offset = p.To {
 		reply, err := call(ctx, actors.Call{Room: room, Method: http.MethodGet, Target: "/?offset=" + url.QueryEscape(offset)})
 		h := reply.Header
@@ -68,14 +100,19 @@ func readPiece(ctx context.Context, call Caller, room persistence.RoomKey, offse
 			return p, err
 		}
 		p.Stream, p.Type, p.Last = h.Get(headerID), h.Get("Content-Type"), h.Get("Parlor-Last-Event-Id")
+		seconds, _ := strconv.Atoi(h.Get(headerTTL))
+		p.TTL = time.Duration(seconds) * time.Second
 		end, _ := parseOffset(h.Get(HeaderNext))
 		left, elsewhere := remoteRangeIn(h, end.Born)
 		if !elsewhere {
-			if len(p.Data)+len(reply.Body) <= maxJoined || len(p.Data) == 0 {
-				p.add(reply.Body)
-				p.To, p.UpToDate, p.Closed = h.Get(HeaderNext), h.Get(HeaderUpToDate) != "", h.Get(HeaderClosed) != ""
+			if len(p.Data)+len(reply.Body) > maxJoined && len(p.Data) > 0 && !more {
+				return p, nil
 			}
-			return p, nil
+			p.add(reply.Body)
+			p.To, p.UpToDate, p.Closed = h.Get(HeaderNext), h.Get(HeaderUpToDate) != "", h.Get(HeaderClosed) != ""
+			if more = h.Get(headerMore) != ""; !more {
+				return p, nil
+			}
 		}
 		for left != nil {
 			reply, err := call(ctx, actors.Call{
@@ -89,7 +126,10 @@ func readPiece(ctx context.Context, call Caller, room persistence.RoomKey, offse
 			case err != nil:
 				return p, err
 			}
-			if left, err = p.follow(left, reply); err != nil || len(p.Data) >= targetAnswer {
+			if len(reply.Body) > 0 {
+				more = reply.Header.Get(headerMore) != ""
+			}
+			if left, err = p.follow(left, reply); err != nil || len(p.Data) >= targetAnswer && !more {
 				return p, err
 			}
 		}

@@ -17,6 +17,7 @@ const (
 	headerID     = "Parlor-Stream-Id"     // state.ID
 	headerMade   = "Parlor-Stream-Made"   // state.Made
 	headerCheck  = "Parlor-Stream-Check"  // set if the reader has to ask other rooms whether its offset is valid
+	headerMore   = "Parlor-Stream-More"   // set if the data ends within an append
 	headerSource = "Parlor-Stream-Source" // the room that has the data
 	headerFrom   = "Parlor-Stream-From"
 	headerTo     = "Parlor-Stream-To"
@@ -61,6 +62,9 @@ func read(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request)
 	h := w.Header()
 	h.Set("Content-Type", s.Type)
 	h.Set(headerID, s.ID)
+	if s.TTL != nil {
+		h.Set(headerTTL, strconv.FormatInt(*s.TTL, 10))
+	}
 	if ask != nil {
 		h.Set(headerCheck, "true")
 	}
@@ -73,7 +77,7 @@ func read(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request)
 		s.setRemoteRange(h, p, o.At, p.To)
 		return nil
 	}
-	out, next, err := data(ctx, o.At, s.Tail)
+	out, next, err := data(ctx, h, o.At, s.Tail)
 	if err != nil {
 		return err
 	}
@@ -151,7 +155,7 @@ func readInherited(ctx *actors.Context, s *state, w http.ResponseWriter, r *http
 		s.setRemoteRange(w.Header(), p, from, min(to, p.To))
 		return nil
 	}
-	out, next, err := data(ctx, from, to)
+	out, next, err := data(ctx, w.Header(), from, to)
 	if err != nil {
 		return err
 	}

@@ -111,17 +111,14 @@ func (s *state) save(ctx *actors.Context) error {
 	return ctx.Storage().PutJSON(stateKey, s)
 }
 
-// touch records that the stream is used, which restarts its TTL if it has one. It stores that only
-// if a sixteenth of the TTL has passed, because reading is frequent.
+// touch records that the stream is used, which restarts its TTL if it has one. Reading is frequent, so one
+// record stands for the next sixteenth of the TTL. A stream may thus live that much longer, but never shorter.
 func (s *state) touch(ctx *actors.Context) error {
-	if s.TTL == nil {
-		return nil
-	}
 	now := time.Now().UnixMilli()
-	if now-s.Used < *s.TTL*1000/16 {
+	if s.TTL == nil || now <= s.Used {
 		return nil
 	}
-	s.Used = now
+	s.Used = now + *s.TTL*1000/16
 	return s.save(ctx)
 }
 

@@ -45,6 +45,10 @@ type record struct {
 	Secret   []byte `json:"secret"`          // signs the tokens of wakes
 	Size     int    `json:"size"`            // of the links, as linkSize counts it
 
+	Creator string `json:"creator,omitempty"` // see Manager.User
+	After   string `json:"after,omitempty"`   // the streams of a wake begin after this path, so that each gets its turn
+	Reached string `json:"reached,omitempty"` // the last path of the current wake, if not all streams fit into it
+
 	Generation int64  `json:"generation"`
 	Wake       string `json:"wake,omitempty"`      // id of the current wake; empty if there is none
 	Holder     string `json:"holder,omitempty"`    // the worker that has claimed it

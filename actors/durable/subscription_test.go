@@ -429,3 +429,30 @@ func TestWebhookRetries(t *testing.T) {
 		return all[1].Path == "b" && all[1].Acked == next.Streams[0].Tail
 	})
 }
+
+// TestBusyStreamsTakeTurns has more busy streams than fit into one wake.
+func TestBusyStreamsTakeTurns(t *testing.T) {
+	t.Parallel()
+	actorstest.Run(t, func(t *testing.T, n *actorstest.Node) {
+		s := subscribing(t, n)
+		s.subscribe("s", `{"type":"pull-wake","pattern":"**","wake_stream":"wakes"}`)
+		const streams = 100
+		seen := map[string]bool{}
+		for i := range streams {
+			s.append(fmt.Sprintf("%03d/%s", i, strings.Repeat("x", 1000)))
+		}
+		for range 2 {
+			time.Sleep(time.Second)
+			wake := s.claim(http.StatusOK, "s", "w")
+			for _, stream := range wake.Streams {
+				seen[stream.Path] = true
+				s.append(stream.Path)
+			}
+			time.Sleep(time.Second)
+			s.report(http.StatusOK, "s", durable.AckPath, wake, true)
+		}
+		if len(seen) != streams {
+			t.Errorf("two wakes had %d of %d streams", len(seen), streams)
+		}
+	}, durable.Kind(), durable.Subscriptions())
+}

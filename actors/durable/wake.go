@@ -31,7 +31,7 @@ func (b subscription) wake(ctx *actors.Context, s *record) (begun bool, err erro
 	if s.Wake != "" {
 		return false, nil
 	}
-	pending, err := pendingLinks(ctx)
+	pending, err := s.pendingLinks(ctx)
 	if err != nil || len(pending) == 0 {
 		return false, err
 	}
@@ -54,6 +54,7 @@ func (b subscription) wake(ctx *actors.Context, s *record) (begun bool, err erro
 // end ends the wake, and begins the next one if something is pending.
 func (b subscription) end(ctx *actors.Context, s *record) (next bool, err error) {
 	s.Wake, s.Holder, s.Until, s.Delivered, s.Next = "", "", 0, false, 0
+	s.After, s.Reached = s.Reached, ""
 	for _, alarm := range []string{alarmLease, alarmRetry, alarmAnnounce} {
 		if err := ctx.Storage().Unschedule(alarm); err != nil {
 			return false, err
@@ -197,7 +198,7 @@ const announceRetry = 10 * time.Second
 // announce appends the wake to the wake stream. As a producer whose epoch is the generation, it may do so
 // several times, and the stream has the event once.
 func (b subscription) announce(ctx *actors.Context, s *record) error {
-	pending, err := pendingLinks(ctx)
+	pending, err := s.pendingLinks(ctx)
 	if err != nil || s.Wake == "" || s.Holder != "" {
 		return err
 	}
@@ -269,7 +270,10 @@ func (s *record) token() string {
 
 // generationOf returns the generation of a token that this subscription has issued.
 func (s *record) generationOf(authorization string) (int64, bool) {
-	token, _ := strings.CutPrefix(authorization, "Bearer ")
+	token := authorization
+	if scheme, rest, _ := strings.Cut(authorization, " "); strings.EqualFold(scheme, "Bearer") {
+		token = strings.TrimLeft(rest, " ")
+	}
 	text, _, _ := strings.Cut(token, ".")
 	generation, err := strconv.ParseInt(text, 10, 64)
 	expected := record{Generation: generation, Secret: s.Secret}

@@ -1,7 +1,8 @@
 package durable
 
 import (
-	"encoding/json"
+	"cmp"
+	"io"
 	"net/http"
 	"strings"
 
@@ -21,7 +22,7 @@ var errAhead = actors.Refuse(http.StatusConflict, "ahead", "The offset is beyond
 // claim gives the current wake to a worker.
 func (b subscription) claim(ctx *actors.Context, s *record, w http.ResponseWriter, r *http.Request) error {
 	var q struct{ Worker string }
-	err := json.NewDecoder(r.Body).Decode(&q)
+	err := decodeBody(r, &q)
 	switch {
 	case s.hasWebhook():
 		return fail(w, http.StatusBadRequest, "INVALID_REQUEST", "Only a subscription of type pull-wake can be claimed.")
@@ -38,11 +39,11 @@ func (b subscription) claim(ctx *actors.Context, s *record, w http.ResponseWrite
 	if err := s.lease(ctx); err != nil {
 		return err
 	}
-	if err := s.save(ctx); err != nil {
+	pending, err := s.pendingLinks(ctx)
+	if err != nil {
 		return err
 	}
-	pending, err := pendingLinks(ctx)
-	if err != nil {
+	if err := s.save(ctx); err != nil {
 		return err
 	}
 	return answerJSON(w, http.StatusOK, map[string]any{
@@ -64,7 +65,7 @@ type progress struct {
 // report answers a worker that says how far it is, or gives its wake back.
 func (b subscription) report(ctx *actors.Context, s *record, w http.ResponseWriter, r *http.Request) error {
 	var q progress
-	err := json.NewDecoder(r.Body).Decode(&q)
+	err := decodeBody(r, &q)
 	generation, valid := s.generationOf(r.Header.Get("Authorization"))
 	switch {
 	case s.hasWebhook() != (r.URL.Path == CallbackPath):
@@ -124,4 +125,10 @@ func ack(ctx *actors.Context, path, offset string) error {
 	}
 	l.Acked = offset
 	return putLink(ctx, path, l)
+}
+
+// decodeBody decodes the JSON that a worker has sent.
+func decodeBody(r *http.Request, v any) error {
+	body, err := io.ReadAll(r.Body)
+	return cmp.Or(err, decodeJSON(body, v))
 }

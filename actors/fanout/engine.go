@@ -110,7 +110,7 @@ func Open(cfg Config) (*Engine, error) {
 // and then the stream follows its log. Add does not block. When the connection ends, for any
 // reason, Spec.Owner is notified. That may happen before Add returns.
 func (e *Engine) Add(spec Spec) *Stream {
-	st := &Stream{log: spec.Log, owner: spec.Owner, policy: spec.Policy, coding: coding(spec.Chunked), fd: -1, index: -1}
+	st := &Stream{log: spec.Log, owner: spec.Owner, policy: spec.Policy, coding: coding(spec.Chunked), complete: spec.Complete, fd: -1, index: -1}
 	if !e.cfg.Portable && e.detached.add(st, spec) {
 		return st
 	}

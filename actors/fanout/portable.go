@@ -243,7 +243,7 @@ func (w *connWriter) endLocked(r Reason) {
 	}
 	w.ended, w.reason = true, r
 	switch coding := w.stream.coding; {
-	case coding.resets(r):
+	case coding.resets(w.stream.ending(r)):
 		w.resetLocked()
 	case coding != chunked:
 		setLinger(w.conn, -1)

@@ -25,6 +25,10 @@ type Spec struct {
 	TTL     time.Duration // maximum duration of the stream; 0 means no limit
 	Owner   Owner
 
+	// Complete ends the body properly also if the node stops or has lost what the stream follows. Otherwise the body
+	// breaks off if the client should come back, because some clients do that only after an error.
+	Complete bool
+
 	// Expires is when the stream ends, by the wall clock; zero means never. Unlike with TTL, the
 	// stream gets notices about its end, from Config.Notice.
 	Expires time.Time
@@ -44,11 +48,12 @@ func (s *Spec) firstBytes() []byte {
 // from any goroutine, never block, and do nothing once the stream has ended.
 type Stream struct {
 	// Static after construction.
-	loop   *loop
-	log    *Log
-	owner  Owner
-	policy Policy
-	coding coding
+	loop     *loop
+	log      *Log
+	owner    Owner
+	policy   Policy
+	coding   coding
+	complete bool // Spec.Complete
 
 	waiting atomic.Int32 // bytes from Send that the loop has not taken yet
 	flooded atomic.Bool  // closed because these were too many
@@ -117,7 +122,7 @@ func (s *Stream) Send(event []byte) {
 // Close ends the stream for the given reason. Before that, it sends lastEvent, if the socket accepts
 // it at once.
 func (s *Stream) Close(lastEvent []byte, r Reason) {
-	s.loop.post(command{kind: cmdClose, stream: s, bytes: s.coding.renderLast(lastEvent, r), reason: r})
+	s.loop.post(command{kind: cmdClose, stream: s, bytes: s.coding.renderLast(lastEvent, s.ending(r)), reason: r})
 }
 
 // Reason says why a stream ended. Metrics and logs use the same words.
@@ -150,6 +155,14 @@ func (r Reason) String() string {
 // final reports whether the end of the stream is final, so that its client should not reconnect.
 func (r Reason) final() bool {
 	return r == ReasonExpired || r == ReasonKicked || r == ReasonReplaced || r == ReasonEnded
+}
+
+// ending returns the reason that says how the stream's body ends.
+func (s *Stream) ending(r Reason) Reason {
+	if s.complete && (r == ReasonShutdown || r == ReasonLost) {
+		return ReasonEnded
+	}
+	return r
 }
 
 // Reasons returns all reasons, for registering metrics.

@@ -132,7 +132,7 @@ func (s *shard) drop(st *Stream, r Reason) {
 		abortFD(st.fd)
 		s.unpark(st)
 	} else {
-		if st.coding != chunked && !st.coding.resets(r) {
+		if st.coding != chunked && !st.coding.resets(st.ending(r)) {
 			resetAtEnd(st.fd, false)
 		}
 		closeFD(st.fd)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -112,7 +113,7 @@ func (a *appender) append(ctx context.Context, data []byte) error {
 
 const (
 	// maxAppend is how many bytes a request has, unless it has a single larger JSON value. Servers
-	// accept 960 KiB.
+	// accept 8 MiB.
 	maxAppend = 256 << 10
 	// readSize is how many bytes of input are read at once.
 	readSize = 64 << 10
@@ -234,8 +235,17 @@ func wholeCharacters(data []byte) int {
 // jsonParts returns a function that reads JSON values. Of an array it returns the elements, with
 // commas between them.
 func jsonParts(in io.Reader) func() part {
-	values := json.NewDecoder(in)
+	buffered := bufio.NewReader(in)
+	values, begun := json.NewDecoder(buffered), false
 	return func() part {
+		if !begun { // Windows programs begin a file with a byte order mark
+			begun = true
+			if r, _, err := buffered.ReadRune(); err != nil {
+				return part{err: err}
+			} else if r != '\ufeff' {
+				_ = buffered.UnreadRune() // works after ReadRune
+			}
+		}
 		for {
 			var value json.RawMessage
 			if err := values.Decode(&value); err != nil {
