@@ -113,7 +113,8 @@ func (c *checker) checkReading(l *ledger, r history.Reading) {
 	default:
 		want = want[l.index(r.From)+1:]
 	}
-	if trimmed := len(want) - c.h.Run.History; !l.durable && trimmed > 0 {
+	// A node that lacks the newest messages begins a little earlier, and sends them when it gets them.
+	if trimmed := len(want) - max(c.h.Run.History, len(r.Items)); !l.durable && trimmed > 0 {
 		want, mayTell = want[trimmed:], mayTell || r.From != ""
 	}
 	from := cmp.Or(r.From, "the beginning")

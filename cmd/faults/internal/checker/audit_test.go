@@ -167,6 +167,7 @@ func TestRestore(t *testing.T) {
 			a.reading(111).Items = messages("7-1", "7-2")
 		}, []string{"I19"}},
 		{"a room keeps too few messages", func(a audit) { a.reading(111).Items = messages("7-4", "7-5") }, []string{"I19"}},
+		{"a node gives more than the room keeps", func(a audit) { a.reading(111).Items = messages("7-2", "7-3", "7-4", "7-5") }, nil},
 		{"a message differs", func(a audit) { a.reading(111).Items[0].SHA = "other" }, []string{"I19"}},
 		{"a message has another id", func(a audit) { a.reading(111).Items[2].ID = "12-5" }, []string{"I19"}},
 		{"an id that the backup has is reset", func(a audit) { a.reading(133).Told = "reset" }, []string{"I19"}},
