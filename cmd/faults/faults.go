@@ -90,7 +90,7 @@ var faults = []fault{
 		"kill -9 of two nodes that alone have some messages, for as long"},
 	{"delete-away", 3, needsShortTimers, 40 * time.Second, deleteWhile((*run).killNode),
 		"rooms and durable streams are deleted while a node is dead and replaced"},
-	{"delete-cut", 3, needsLinks, 25 * time.Second, deleteWhile((*run).isolate),
+	{"delete-cut", 3, needsLinks, 20 * time.Second, deleteWhile((*run).isolate),
 		"rooms and durable streams are deleted while a node is cut off, but keeps its seat"},
 	{"restore", 1, needsNothing, 0, (*run).backUpAtOnce,
 		"one command backs up all nodes under load; later that is restored"},
@@ -131,8 +131,9 @@ var faults = []fault{
 // others, nodes need several seconds to notice the fault, and rooms must go on after that.
 var neverShortened = []string{"owner-cut", "disk-hangs", "zone-cut", "two-away", "delete-cut", "damaged-table", "disks-tight"}
 
-// ciFaults are tested for each change. Together they take a few minutes.
-var ciFaults = []string{"quiet", "kill-owner", "kill-all", "zombie", "owner-cut", "torn-wal", "empty-disk", "rolling-restart", "broker-away"}
+// ciFaults are tested for each change. Together they take a few minutes. Some include others: zone-away
+// kills owners, and delete-cut cuts one off.
+var ciFaults = []string{"kill-all", "zombie", "zone-away", "delete-cut", "restore-by-node", "empty-disk", "broker-away"}
 
 // missing returns why a fault can't run with so many nodes on that network, or "" if it can.
 func (f fault) missing(nodes int, n network.Network) string {
