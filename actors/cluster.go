@@ -247,8 +247,7 @@ func (c *clustered) moved(from string, m *rpc.ToReplica) {
 // reports whether it does.
 func (c *clustered) confirmOwned(ctx context.Context, key persistence.RoomKey) bool {
 	answers := make(chan *rpc.Answer, 1)
-	describe := &rpc.Request{Kind: &rpc.Request_Describe{Describe: &rpc.DescribeRoom{}}}
-	c.system.rooms.Request(key, describe, func(a *rpc.Answer) { answers <- a })
+	c.system.rooms.Confirm(key, func(a *rpc.Answer) { answers <- a })
 	select {
 	case answer := <-answers:
 		return answer.Err() == nil && c.system.place.Owns(key)

@@ -92,8 +92,11 @@ func (s *Set) checkQuorum(r *replica) {
 	case own.unreachableSince.IsZero():
 		own.unreachableSince = time.Now()
 	case time.Since(own.unreachableSince) >= s.cfg.QuorumTimeout:
-		r.notifyOwner(replication.Deposed{Reason: replication.ReasonNoQuorum})
-		r.input(replication.Release{})
+		own.end(replication.ReasonNoQuorum)
+		return
+	}
+	if !own.ringSince.IsZero() && time.Since(own.ringSince) >= s.cfg.QuorumTimeout {
+		own.end(replication.ReasonOldRing)
 	}
 }
 
@@ -128,18 +131,21 @@ func (r *replica) idleFor(timeout time.Duration) bool {
 
 // quorumReachable reports whether enough members of the room are reachable to commit a turn.
 func (s *Set) quorumReachable(key persistence.RoomKey) bool {
-	sets := s.cfg.ReplicaSets(key)
-	if len(sets) == 0 {
-		return false
-	}
-	present := sets[len(sets)-1]
-	reachable := 0
+	present, reachable := s.present(key), 0
 	for _, m := range present.Members {
 		if m.Node == s.cfg.Node || s.cfg.Reachable(m.Node) {
 			reachable++
 		}
 	}
 	return reachable >= present.Quorum()
+}
+
+// present returns the room's replica set in the newest ring. It is empty while no ring is known.
+func (s *Set) present(key persistence.RoomKey) (set replication.ReplicaSet) {
+	if sets := s.cfg.ReplicaSets(key); len(sets) > 0 {
+		set = sets[len(sets)-1]
+	}
+	return set
 }
 
 func now() uint64 { return uint64(time.Now().UnixMilli()) }

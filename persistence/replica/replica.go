@@ -3,10 +3,7 @@ package replica
 import (
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parlor-sse/parlor/persistence"
 	"github.com/parlor-sse/parlor/persistence/replication"
@@ -34,41 +31,6 @@ type replica struct {
 	removed   bool // no longer in memory: the caller has to find the room's new replica
 }
 
-// Ownership is a room that code at this node owns, or wants to own. Any goroutine may call its
-// methods. They do not block. After the owner has got Deposed, they do nothing.
-type Ownership struct {
-	replica     *replica // nil if the set was closed
-	unreachable atomic.Bool
-	peek        uint32 // as in replication.Acquire
-
-	// Guarded by the replica's mu.
-	to               Owner
-	unreachableSince time.Time // zero while a quorum is reachable
-	proposed         proposals
-	vacancy          *vacancy // nil unless the members have promised nothing
-}
-
-// proposals has the times at which turns were proposed, to measure how long their commits take.
-type proposals struct {
-	first uint64 // number of the turn that was proposed at times[0]
-	times []time.Time
-}
-
-func (p *proposals) add(number uint64) {
-	if len(p.times) == 0 {
-		p.first = number
-	}
-	p.times = append(p.times, time.Now())
-}
-
-// committed records how long each turn up to number took, and removes these turns.
-func (p *proposals) committed(number uint64, seconds prometheus.Histogram) {
-	for len(p.times) > 0 && p.first <= number {
-		seconds.Observe(time.Since(p.times[0]).Seconds())
-		p.times, p.first = p.times[1:], p.first+1
-	}
-}
-
 // acquire makes own the ownership of the replica, and asks the core to own the room.
 func (r *replica) acquire(own *Ownership, o Owner) {
 	own.replica, own.to = r, o
@@ -87,69 +49,6 @@ func (r *replica) acquire(own *Ownership, o Owner) {
 	}
 	r.owner = own
 	r.input(replication.Acquire{Now: now(), Peek: own.peek})
-}
-
-// Propose proposes the room's next turn; see replication.Propose. The turn must not be changed
-// after that.
-func (o *Ownership) Propose(number uint64, t persistence.Turn) {
-	o.use(func(r *replica) {
-		o.proposed.add(number)
-		if turn := (replication.Propose{Number: number, Turn: t}); o.vacancy != nil {
-			o.vacancy.propose(r, turn)
-		} else {
-			r.input(turn)
-		}
-	})
-}
-
-// Confirm asks whether this node still owns the room. The owner gets Confirmed when a quorum has
-// said yes. Otherwise it gets Deposed.
-func (o *Ownership) Confirm() {
-	o.use(func(r *replica) {
-		if o.vacancy != nil {
-			o.vacancy.confirm(r)
-		} else {
-			r.input(replication.Confirm{})
-		}
-	})
-}
-
-// Forget tries to remove the room from all its replicas; see replication.ForgetRoom. The owner gets
-// Deposed when that has succeeded or failed.
-func (o *Ownership) Forget() {
-	o.use(func(r *replica) { r.input(replication.ForgetRoom{}) })
-}
-
-// Release gives up the room. The owner gets no more calls.
-func (o *Ownership) Release() {
-	o.use(func(r *replica) {
-		r.owner = nil
-		r.input(replication.Release{})
-	})
-}
-
-// CaughtUp reports whether every member has all of the room's turns. After the ownership has ended,
-// it returns true.
-func (o *Ownership) CaughtUp() bool {
-	caughtUp := true
-	o.use(func(r *replica) { caughtUp = r.core != nil && r.core.CaughtUp() })
-	return caughtUp
-}
-
-// Reachable reports whether a quorum of the room's members has answered recently.
-func (o *Ownership) Reachable() bool { return !o.unreachable.Load() }
-
-func (o *Ownership) use(f func(*replica)) {
-	r := o.replica
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.owner == o {
-		r.usedAt = time.Now()
-		f(r)
-	}
 }
 
 // countMemory tells the budget how much memory the replica uses now.
@@ -220,7 +119,9 @@ func (r *replica) perform(e replication.Effects) {
 		r.to = r.to[:0]
 	}
 	for _, ev := range e.Events {
-		r.notifyOwner(ev)
+		if r.owner != nil {
+			r.owner.handle(ev)
+		}
 	}
 }
 
@@ -230,37 +131,6 @@ func sameTurns(a, b replication.Message) bool {
 	x, ok := a.(replication.Append)
 	y, too := b.(replication.Append)
 	return ok && too && x.Ballot == y.Ballot && x.First == y.First && len(x.Turns) == len(y.Turns)
-}
-
-// notifyOwner reports an event to the owner.
-func (r *replica) notifyOwner(ev replication.Event) {
-	own := r.owner
-	if own == nil {
-		return
-	}
-	switch ev := ev.(type) {
-	case replication.Owned:
-		r.set.metrics.owned.Inc()
-		if own.vacancy != nil {
-			own.vacancy.filled(r, ev)
-		} else {
-			own.to.Owned(ev)
-		}
-	case replication.Vacant:
-		own.vacant(ev.Epoch)
-	case replication.Committed:
-		own.proposed.committed(ev.Turn, r.set.metrics.quorum)
-		own.to.Committed(ev)
-	case replication.Confirmed:
-		if own.vacancy != nil {
-			own.vacancy.confirms -= ev.N
-		}
-		own.to.Confirmed(ev)
-	case replication.Deposed:
-		r.owner = nil
-		r.set.metrics.deposed.WithLabelValues(ev.Reason.String()).Inc()
-		own.to.Deposed(ev.Reason)
-	}
 }
 
 // Committed implements persistence.Owner.

@@ -279,6 +279,9 @@ func (s *Set) Reconfigure() {
 		if r.core != nil {
 			r.step(replication.Configure{ReplicaSets: s.cfg.ReplicaSets(r.key)})
 		}
+		if r.owner != nil && !r.owner.ringSince.IsZero() {
+			r.owner.acquireAgain()
+		}
 	})
 }
 

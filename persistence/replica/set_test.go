@@ -243,3 +243,33 @@ func TestRoomsBehindAreCounted(t *testing.T) {
 	g.setCut("c", false)
 	wait.Until(t, "no room is behind", func() bool { return behind() == 0 })
 }
+
+// TestOwnerGoesOnWithOtherMembers changes the replica set under an owner that has turns in flight. In one
+// case its members learn of the change before it does.
+func TestOwnerGoesOnWithOtherMembers(t *testing.T) {
+	for _, late := range []bool{false, true} {
+		g := newTestCluster(t, "a", "b", "c", "d")
+		first := replication.ReplicaSet{Ring: 2, Members: g.members("a", "b", "c")}
+		g.configure(first)
+		o, _ := g.own("a")
+		o.propose(5)
+		o.committed()
+		wait.Until(t, "all members have caught up", o.own.CaughtUp)
+		g.setCut("b", true)
+		g.setCut("c", true)
+		o.propose(5)
+		if late {
+			state, _ := g.nodes["b"].store.Load(lobby)
+			ballot := replication.Ballot{Epoch: o.epoch, Holder: state.Fence.Holder, Ring: 2, StartRing: 2}
+			g.nodes["a"].Receive("b", lobby, replication.Refuse{Ballot: ballot, Promised: o.epoch, Ring: 3})
+		}
+		g.configure(first, replication.ReplicaSet{Ring: 3, Members: g.members("a", "b", "d")})
+		o.propose(5)
+		g.setCut("b", false)
+		o.committed()
+		wait.Until(t, "all members have caught up", o.own.CaughtUp)
+		if s, err := g.nodes["d"].store.Load(lobby); err != nil || s.Last != (persistence.Position{Epoch: o.epoch, Seq: 15}) {
+			t.Errorf("the new member holds %+v, %v", s, err)
+		}
+	}
+}

@@ -17,6 +17,7 @@ const (
 type attempt struct {
 	now        uint64 // latest known time, in unix milliseconds
 	peek       uint32 // as in Acquire; 0 once the members have to promise
+	continues  bool   // as Continue in Acquire
 	ballots    int    // tried so far
 	highest    uint64 // highest epoch that is known to be promised
 	ticks      int    // since the attempt began
@@ -51,7 +52,7 @@ func (c *Core) acquire(in Acquire) {
 	case !c.present().first(c.opts.Self):
 		c.stepDown(ReasonMoved)
 	default:
-		c.startBallot(attempt{now: in.Now, peek: in.Peek})
+		c.startBallot(attempt{now: in.Now, peek: in.Peek, continues: in.Continue})
 	}
 }
 
@@ -158,6 +159,9 @@ func (c *Core) chooseSource() {
 	}
 	if !exclusive(c.present(), k.promises) {
 		return
+	}
+	if k.continues && find(k.promises, c.opts.Self) == nil {
+		return // only this node's own replica is certain to have all that was proposed
 	}
 	if k.peek != 0 {
 		c.becomeVacant()

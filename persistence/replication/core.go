@@ -77,6 +77,9 @@ type Core struct {
 	// At most one of these two is not nil.
 	candidate *candidate
 	owner     *owner
+	// ownedAs is the ring and the epoch of the newest ownership that the last owner at this node could
+	// continue, without the turn.
+	ownedAs rank
 
 	// dropped counts messages and proposals that were invalid, or too many at once. Messages are
 	// sent again by their senders.
@@ -320,6 +323,9 @@ type (
 		// Peek is 0, or a number that this process has not used here before. Then the core answers
 		// with Vacant if the room has nothing, and no node writes anything.
 		Peek uint32
+		// Continue is for an owner that was deposed because the ring changed. The core then tries to
+		// begin with all turns that this owner has proposed; see Owned.Continued.
+		Continue bool
 	}
 
 	// ForgetRoom asks the owner to remove the room from all members, if each of them has all its
@@ -398,6 +404,9 @@ type (
 		Epoch    uint64
 		Birth    uint64               // epoch of the room's first owner
 		Snapshot persistence.Snapshot // Lineage includes Epoch
+		// Continued reports, after Acquire.Continue, that the room holds exactly what the core's last
+		// owner has proposed. That owner may then go on, and its messages keep their epoch.
+		Continued bool
 	}
 
 	// Vacant reports that the room has nothing. The node can confirm reads as an owner does. Before

@@ -78,6 +78,10 @@
 // Ring of its ballot rises. StartRing does not change: it says which replica sets the owner has
 // read.
 //
+// When the replica set changes and the same node should own the room, it needs a new ballot. If its own
+// replica turns out to be the most up-to-date one, nobody else has committed anything meanwhile, and the
+// room's code can go on as if nothing had happened (Acquire.Continue).
+//
 // # Why a confirmed read is current
 //
 // An owner may have been replaced without knowing it. Then turns may be committed that it does not

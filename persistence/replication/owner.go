@@ -25,6 +25,7 @@ type owner struct {
 	committed   uint64 // newest committed turn
 	checks      checks
 
+	continued   bool // as in Owned
 	vacant      bool // the room has nothing, and the members have promised nothing
 	forgetting  bool // the members were asked to forget the room
 	forgetRetry retryTimer
@@ -37,6 +38,10 @@ func (c *Core) becomeOwner(l *log) {
 	o := &owner{
 		attempt: k.attempt, ballot: k.ballot, set: c.present(),
 		fetched: l, start: k.sourceRank, next: l.head.Turn + 1,
+	}
+	own := c.rank()
+	if o.continued = k.continues && !c.damaged && k.sourceRank == own && c.ownedAs == (rank{own.ring, own.epoch, 0}); o.continued {
+		c.ownedAs = rank{k.ballot.StartRing, k.ballot.Epoch, 0}
 	}
 	o.extraTicks = max(o.extraTicks, extraTicksFor(l.snapshotBytes()))
 	for i := range k.promises {
@@ -103,7 +108,8 @@ func (c *Core) propose(in Propose) {
 	}
 	turns := []persistence.Turn{in.Turn}
 	records := in.Turn.Records
-	if in.Number != o.next || len(records) > 0 && records[0].Epoch != o.ballot.Epoch || !c.log.accepts(o.next, turns, o.ballot.Epoch) {
+	otherEpoch := len(records) > 0 && records[0].Epoch != o.ballot.Epoch && !o.continued
+	if in.Number != o.next || otherEpoch || !c.log.accepts(o.next, turns, o.ballot.Epoch) {
 		c.dropped++
 		return
 	}
@@ -194,12 +200,13 @@ func (c *Core) commit() {
 func (c *Core) establish() {
 	o := c.owner
 	o.established, o.committed = true, o.start.turn
+	c.ownedAs = rank{o.ballot.StartRing, o.ballot.Epoch, 0}
 	s := c.ownerLog().snapshot(math.MaxUint64)
 	s.Lineage = s.Lineage.Begin(o.ballot.Epoch, s.Last.Seq+1)
 	if s.Storage == nil {
 		s.Storage = persistence.NewStorage(nil)
 	}
-	c.out.Events = append(c.out.Events, Owned{Epoch: o.ballot.Epoch, Birth: o.birth, Snapshot: s})
+	c.out.Events = append(c.out.Events, Owned{Epoch: o.ballot.Epoch, Birth: o.birth, Snapshot: s, Continued: o.continued})
 }
 
 // checks has the questions whether this node is still the owner. Members are asked in rounds, one

@@ -6,7 +6,7 @@ import (
 	"github.com/parlor-sse/parlor/persistence/replication"
 )
 
-// From this seed on, owners peek and forget their rooms. Whatever a room holds at that moment stands
+// From this seed on, owners peek, continue and forget their rooms. Whatever a room holds at that moment stands
 // for the turn that has deleted it.
 const firstForgettingSeed = 1 << 40
 
@@ -17,7 +17,7 @@ func (n *simNode) acquire(room int) {
 		now, n.owns[room] = epoch, ownership{}
 		n.step(room, replication.Release{})
 	}
-	n.step(room, replication.Acquire{Now: now})
+	n.step(room, replication.Acquire{Now: now, Continue: n.owns[room].deposed != nil})
 }
 
 // confirmVacant lets nodes ask whether a room still has nothing.

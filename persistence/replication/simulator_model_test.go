@@ -196,7 +196,7 @@ func (w *world) turn(own *ownership) (persistence.Turn, uint32) {
 	}
 	for i := range messages {
 		data := append(w.marked(), byte(i))
-		t.Records = append(t.Records, persistence.Record{Position: persistence.Position{Epoch: own.epoch, Seq: seq + uint64(i)}, Data: data})
+		t.Records = append(t.Records, persistence.Record{Position: persistence.Position{Epoch: own.ids, Seq: seq + uint64(i)}, Data: data})
 	}
 	marked := messages > 0
 	if w.rng.IntN(3) == 0 {

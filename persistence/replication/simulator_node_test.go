@@ -30,6 +30,8 @@ type simNode struct {
 // ownership is what an owner knows about its room.
 type ownership struct {
 	epoch     uint64
+	ids       uint64     // epoch of its messages, which is lower if it continues an ownership
+	deposed   *ownership // that the next one may continue
 	vacant    uint64     // epoch under which the room has nothing; then epoch is 0
 	tip       *modelTurn // the newest turn that is committed or proposed; nil without one
 	committed uint64
@@ -113,8 +115,14 @@ func (n *simNode) event(room int, e replication.Event) {
 	switch e := e.(type) {
 	case replication.Owned:
 		sets := n.doc().sets[room]
-		*own = ownership{epoch: e.Epoch, committed: e.Snapshot.Turn, config: sets[len(sets)-1]}
+		before := own.deposed
+		*own = ownership{epoch: e.Epoch, ids: e.Epoch, committed: e.Snapshot.Turn, config: sets[len(sets)-1]}
 		n.w.checkOwned(n, room, e)
+		if e.Continued && own.epoch != 0 {
+			if own.ids = before.ids; own.tip != before.tip {
+				n.w.fail("%s continues with other turns than it has proposed", n.name)
+			}
+		}
 		modify(e.Snapshot.Storage)
 	case replication.Vacant:
 		*own = ownership{vacant: e.Epoch}
@@ -124,7 +132,12 @@ func (n *simNode) event(room int, e replication.Event) {
 	case replication.Confirmed:
 		n.w.checkConfirmed(n, room, e)
 	case replication.Deposed:
-		*own = ownership{}
+		before := *own
+		if *own = (ownership{}); n.w.forgets && (e.Reason == replication.ReasonNewMembers || e.Reason == replication.ReasonOldRing) {
+			if own.deposed = before.deposed; before.epoch != 0 {
+				own.deposed = &before
+			}
+		}
 	}
 }
 

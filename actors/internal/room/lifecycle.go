@@ -57,7 +57,7 @@ func (r *room) opened(c *contents) {
 // not start for deleting and forgetting, because it might store something again.
 func (r *room) needsCode(m message) bool {
 	switch what := m.what.(type) {
-	case sweep:
+	case sweep, confirm:
 		return false
 	case wake:
 		return !r.isDeleted() || r.count() > 0
@@ -278,7 +278,7 @@ func (r *room) leaveIfDone() {
 		return
 	}
 	r.state = gone
-	// If only the room's replica set has changed, or if it was deleted, its hubs stay attached.
+	// If the room stays at this node, or was deleted, its hubs stay attached.
 	stays := r.movedHere() || r.deleted && r.ended == nil
 	remnant := r.run != nil && r.isRemnant()
 	if stays {
@@ -330,13 +330,13 @@ func (r *room) refuse(m message, err error) {
 		if r.cfg.Place.Owns(r.key) {
 			r.rooms.send(r.key, m)
 		}
-	case *rpc.Request:
+	default:
 		m.from.answer(rpc.Failed(err))
 	}
 }
 
-// movedHere reports whether the room ended because its replica set has changed, and this node still
-// owns it.
+// movedHere reports whether the room has lost its replicas to another ballot, although this node should
+// still own it.
 func (r *room) movedHere() bool {
 	return errors.Is(r.ended, rpc.ErrNotOwner) && r.keys != nil && r.cfg.Place.Owns(r.key)
 }

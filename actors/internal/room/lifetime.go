@@ -51,7 +51,7 @@ func outlived(lastUse int64, lifetime time.Duration) bool {
 // isUse reports whether a message keeps a room alive. To look at the room as an operator does not.
 func (m message) isUse() bool {
 	switch what := m.what.(type) {
-	case wake, sweep:
+	case wake, sweep, confirm:
 		return false
 	case *rpc.Request:
 		return what.GetDescribe() == nil && what.GetInspect() == nil && what.GetDelete() == nil

@@ -234,6 +234,8 @@ func (r *room) handle(m message) {
 		r.changeStreams(what)
 	case wake:
 		r.runDue()
+	case confirm:
+		r.wait(pendingTurn{request: &request{waiters: []waiter{{answer: m.from}}}})
 	case sweep:
 		r.checkLifetime()
 	default:

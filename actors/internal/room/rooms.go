@@ -177,6 +177,14 @@ func (rs *Rooms) FromHub(room persistence.RoomKey, m any) { rs.send(room, messag
 // Wake wakes a room if it sleeps.
 func (rs *Rooms) Wake(room persistence.RoomKey) { rs.send(room, message{what: wake{}}) }
 
+// confirm asks a room to answer when its replicas have confirmed that this node owns it.
+type confirm struct{}
+
+// Confirm answers when it is certain that this node owns the room under the ring that it knows now.
+func (rs *Rooms) Confirm(room persistence.RoomKey, answer func(*rpc.Answer)) {
+	rs.send(room, message{confirm{}, answer})
+}
+
 // send passes a message to its room, and wakes the room if it sleeps. If the room belongs to
 // another node, send refuses the message. It does not block.
 func (rs *Rooms) send(key persistence.RoomKey, m message) {
@@ -254,9 +262,7 @@ func (rs *Rooms) refuse(key persistence.RoomKey, m message, err error) {
 		}
 		return
 	}
-	if m.isRequest() {
-		m.from.answer(rpc.Failed(err))
-	}
+	m.from.answer(rpc.Failed(err))
 }
 
 // detachAsleep removes a hub that was attached to a sleeping room. It returns false if the room has

@@ -136,8 +136,7 @@ type replicatedWriter struct {
 	own  *replica.Ownership
 
 	// Written by the replica, under its lock.
-	turn           uint64 // newest committed
-	replicaSetSize int    // members of the replica set
+	turn uint64 // newest committed
 }
 
 func (rs *Rooms) openReplicated(r *room) turnWriter {
@@ -179,15 +178,15 @@ func (w *replicatedWriter) Owned(e replication.Owned) {
 		newest := sets[len(sets)-1]
 		c.replicas, c.replicaSetSize = newest.Quorum(), len(newest.Members)
 	}
-	w.turn, w.replicaSetSize = e.Snapshot.Turn, c.replicaSetSize
+	w.turn = e.Snapshot.Turn
 	w.room.post(func() { w.room.opened(c) })
 }
 
 // Committed implements replica.Owner.
 func (w *replicatedWriter) Committed(e replication.Committed) {
-	n, replicaSetSize := int(e.Turn-w.turn), w.replicaSetSize
+	n, members := int(e.Turn-w.turn), w.own.Members()
 	w.turn = e.Turn
-	w.room.post(func() { w.room.committed(n, e.Replicas, replicaSetSize, nil) })
+	w.room.post(func() { w.room.committed(n, e.Replicas, members, nil) })
 }
 
 // Confirmed implements replica.Owner.
