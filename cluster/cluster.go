@@ -46,6 +46,7 @@ type Cluster struct {
 	readiness readiness
 	leaving   atomic.Bool
 	slow      atomic.Bool            // see watchPace
+	strained  atomic.Bool            // likewise
 	trouble   atomic.Pointer[string] // why this node can't own rooms at the moment; may be nil
 	counted   atomic.Pointer[Tally]  // see SetTally; may be nil
 	updating  sync.Mutex             // locked by updateMeta, so that older metadata never replaces newer

@@ -246,9 +246,9 @@ func TestOldRingWaitsForMissingReplicas(t *testing.T) {
 	n.ReportDone("n3")
 	n.Eventually("a ring without n1", func() bool {
 		r := n.Node("n2").View().Ring()
-		return r.Member("n1") == nil && r.Member("n3") != nil && r.Member("n3").Life == 2 && handedOver(n.Node("n2").View())
+		return r.Member("n1") == nil && r.Member("n3") != nil && r.Member("n3").Life == 2 && r.Holders() == 2 && len(n.Node("n2").View().Rings) == 1
 	})
-	if v := n.Node("n2").View(); v.Rings[0].Version() != 1 {
+	if v := n.Node("n2").View(); v.RingsOf("any", "room")[0].Version() != 1 || !slices.Equal(v.Awaited(), []string{"n1"}) {
 		t.Fatalf("ring 1 was retired: %s", n)
 	}
 	n.Start("n1")

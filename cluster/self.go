@@ -88,6 +88,7 @@ func (c *Cluster) meta() gossip.Meta {
 		Format:   agree.Format,
 		Zone:     c.cfg.Zone,
 		Slow:     c.slow.Load(),
+		Strained: c.strained.Load(),
 		Waiting:  uint64(tally.waiting()),
 		Owned:    uint64(tally.Owned),
 	}

@@ -18,6 +18,10 @@ const (
 	slowFor       = 6 * time.Second
 	slowStalls    = 3
 
+	// A node is strained if it has stood still for so long within slowWindow, in more than one stall.
+	// If half of the nodes are, the load is the cause, and no node steps aside.
+	strainedFor = time.Second
+
 	// A slow node is back when it has been fast for firstCalm. This time doubles whenever the node
 	// becomes slow again within calmForgotten, because it may be fast only while it has no rooms.
 	firstCalm     = 15 * time.Second
@@ -32,6 +36,7 @@ type stall struct{ from, to time.Time }
 type pace struct {
 	stalls   []stall // of the last slowWindow, the oldest first
 	slow     bool
+	strained bool
 	lastSlow time.Time
 	calm     time.Duration
 }
@@ -51,6 +56,7 @@ func (p *pace) observe(now time.Time, stalled time.Duration) bool {
 	for _, s := range p.stalls {
 		still += min(s.to.Sub(s.from), longestStall)
 	}
+	p.strained = len(p.stalls) > 1 && still >= strainedFor
 	switch {
 	case len(p.stalls) < slowStalls || still < slowFor:
 		p.slow = p.slow && now.Sub(p.lastSlow) < p.calm
@@ -71,20 +77,30 @@ func (c *Cluster) watchPace(ctx context.Context) {
 	for before := time.Now(); pause(ctx, tick.Next(slowEvery)); {
 		now := time.Now()
 		stalled := max(now.Sub(before)-slowEvery, c.node.Hangs())
-		if c.cfg.Hangs != nil {
+		if c.cfg.Hangs != nil && !c.isLearner() { // a learner writes as fast as its disk can
 			stalled = max(stalled, c.cfg.Hangs())
 		}
 		before = now
-		if slow := p.observe(now, stalled); c.slow.Swap(slow) != slow {
+		p.observe(now, stalled)
+		if slow, strained := c.slow.Swap(p.slow), c.strained.Swap(p.strained); slow != p.slow || strained != p.strained {
 			c.updateMeta()
 		}
 	}
 }
 
+func (c *Cluster) isLearner() bool {
+	v := c.View()
+	if v == nil {
+		return false
+	}
+	self := v.Ring().Member(c.cfg.Node)
+	return self != nil && self.State == StateLearner
+}
+
 const slowSentence = "it is slow, because its process or its disk stands still again and again"
 
 // Slow returns a few words while this node has stepped aside because it is slow, and else "". It
-// steps aside only while most nodes are not slow.
+// steps aside only while most nodes are neither slow nor strained.
 func (c *Cluster) Slow() string {
 	if v := c.View(); v == nil || v.Ring().Member(c.cfg.Node) != nil || !c.tracker.slowerThanMost(c.cfg.Node) {
 		return ""

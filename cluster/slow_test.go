@@ -103,15 +103,18 @@ func TestRestlessNodeWaits(t *testing.T) {
 }
 
 func TestOnlyFewSlowNodesStepAside(t *testing.T) {
-	for slow, aside := range []bool{false, true, false, false} {
+	for _, c := range []struct {
+		slow, strained int
+		aside          bool
+	}{{0, 1, false}, {1, 1, true}, {1, 2, false}, {2, 0, false}, {3, 3, false}} {
 		var peers []gossip.Peer
 		for i, name := range []string{"a", "b", "c"} {
-			peers = append(peers, gossip.Peer{Name: name, Meta: gossip.Meta{Cluster: "c", Roles: gossip.RoleRoom, Slow: i < slow}})
+			peers = append(peers, gossip.Peer{Name: name, Meta: gossip.Meta{Cluster: "c", Roles: gossip.RoleRoom, Slow: i < c.slow, Strained: i < c.strained}})
 		}
 		tr := newTracker(time.Now())
 		tr.update(time.Now(), "c", peers, nil, nil)
-		if got := tr.observe(time.Now(), func(string, uint64) bool { return false }).Absent["a"].Troubled; got != aside {
-			t.Errorf("%d of 3 are slow: the first steps aside: %v", slow, got)
+		if got := tr.observe(time.Now(), func(string, uint64) bool { return false }).Absent["a"].Troubled; got != c.aside {
+			t.Errorf("%d of 3 are slow, and %d strained: the first steps aside: %v", c.slow, c.strained, got)
 		}
 	}
 }

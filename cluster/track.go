@@ -77,14 +77,14 @@ func (t *tracker) update(now time.Time, cluster string, peers []gossip.Peer, gon
 	t.alive, t.away, t.troubled, t.steady = alive, away, troubled, steady
 }
 
-// fewSlow reports whether less than half of the nodes with rooms are slow. Otherwise the others could
-// not do their work either.
+// fewSlow reports whether less than half of the nodes with rooms are slow or strained. Otherwise the
+// others could not do their work either.
 func fewSlow(alive map[string]gossip.Peer) bool {
 	nodes, slow := 0, 0
 	for _, p := range alive {
 		if p.Meta.Roles.Has(gossip.RoleRoom) {
 			nodes++
-			if p.Meta.Slow {
+			if p.Meta.Slow || p.Meta.Strained {
 				slow++
 			}
 		}

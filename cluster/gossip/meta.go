@@ -34,6 +34,7 @@ type Meta struct {
 	Waiting  uint64 // rooms that it has counted as waiting for absent nodes
 	Owned    uint64 // other rooms that it owned at that count
 	Slow     bool   // it stands still again and again
+	Strained bool   // it has stood still lately, whether or not it is slow
 
 	// left means that the node leaves the gossip now. Memberlist does not tell its delegates
 	// whether a node has left or died.
@@ -87,7 +88,7 @@ func (m *Meta) fields() []any {
 		&m.Cluster, &m.Life, &m.Raft, &m.Port, &m.Actors,
 		&m.Roles, &m.Expect, &m.Replicas, &m.History, &m.Leaving,
 		&m.Started, &m.HTTP, &m.left, &m.Trouble, &m.Stored,
-		&m.Format, &m.Zone, &m.Waiting, &m.Owned, &m.Slow,
+		&m.Format, &m.Zone, &m.Waiting, &m.Owned, &m.Slow, &m.Strained,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -105,6 +106,9 @@ func (r *Rebalancer) run() {
 	}
 }
 
+// handOverPatience is how long a learner waits for the end of a hand-over.
+const handOverPatience = 30 * time.Second
+
 // follow does what one view requires, until ctx ends.
 func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 	ring := v.Ring()
@@ -118,7 +122,9 @@ func (r *Rebalancer) follow(ctx context.Context, v *cluster.View) {
 		r.cfg.Counted(cluster.Tally{Ring: ring.Version()})
 	}
 	if self != nil && self.State == cluster.StateLearner && self.Has(cluster.RoleRoom) {
-		if !r.catchUp(ctx, v) {
+		// A hand-over gives rooms new epochs, and a replica of an earlier epoch is replaced as a whole
+		// when it begins to count. So the learner lets it end first, unless it seems to be stuck.
+		if len(v.Rings) > 1 && v.Upgraded() && !sleep(ctx, handOverPatience) || !r.catchUp(ctx, v) {
 			return
 		}
 		r.cfg.Members.CaughtUp(ring.Version())

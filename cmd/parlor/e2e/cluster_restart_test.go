@@ -110,22 +110,29 @@ func TestClusterEmptyDisk(t *testing.T) {
 }
 
 // TestClusterShrinks kills two of five nodes, one after the other, and does not start them again.
-// The rooms of the first one must have new replicas before the second one dies.
+// Their room must go on with two replicas, and get a third one when the nodes are given up.
 func TestClusterShrinks(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 5)
 	r := follow(c, c.Nodes[0], "", "a")
 	l := startLoad(c, "a", "load")
+	var killed []string
 	for range 2 {
 		l.waitForMore(t, 50)
-		c.Owner("room", "a").Kill()
+		owner := c.Owner("room", "a")
+		owner.Kill()
+		killed = append(killed, owner.Name)
 		l.waitForMore(t, 50)
 		c.WaitStable()
 	}
-	last := l.finish(c, r)
-	if last.Replicas != "3/3" && last.Replicas != "2/3" {
-		t.Errorf("the last message has %s replicas, want 2 or 3 of 3", last.Replicas)
+	if last := l.finish(c, r); last.Replicas != "2/2" {
+		t.Errorf("the last message has %s replicas, want 2 of 2", last.Replicas)
 	}
+	said := proctest.Run(t, binary, append([]string{"members", "give-up", "--yes", "--admin", "http://" + c.Any().Admin}, killed...)...)
+	if !strings.Contains(said, "nothing is lost") {
+		t.Errorf("parlor members give-up says %q, want that nothing is lost", said)
+	}
+	wait.Until(t, "the room has three replicas", func() bool { return strings.HasSuffix(c.Any().Publish("a", "{}").Replicas, "/3") })
 }
 
 // TestClusterLastOfThree kills one of three nodes, and stops another one before the cluster has
