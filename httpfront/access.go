@@ -114,6 +114,7 @@ const (
 	accessPublish                 // publish
 	accessPresence                // see who is subscribed
 	accessDelete                  // delete the room
+	accessInspect                 // see everything that the room has
 )
 
 // allRooms is a pattern and not a valid room name. A client may create rooms if it may publish to
@@ -148,6 +149,8 @@ func (az *authorizer) grants(c *auth.Claims, want access, room persistence.RoomK
 		return c.MayPublish(room.Kind, room.Name)
 	case want == accessDelete:
 		return c.MayDelete(room.Kind, room.Name)
+	case want == accessInspect:
+		return c.MayInspect(room.Kind, room.Name)
 	case want == accessPresence:
 		return c.MaySeeSubscribers(room.Kind, room.Name)
 	}

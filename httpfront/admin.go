@@ -44,6 +44,7 @@ func NewAdmin(s *Server, g prometheus.Gatherer) *Admin {
 	}
 	mux.HandleFunc("GET /rooms/{room}", checkQuery(roomParams, adminJSON(a.room)))
 	mux.HandleFunc("DELETE /rooms/{room}", checkQuery(roomParams, a.deleteRoom))
+	mux.HandleFunc("GET /rooms/{room}/inspect", checkQuery(inspectParams, adminJSON(a.inspect)))
 	stopping, stop := context.WithCancel(context.Background())
 	mux.HandleFunc("GET /backup", checkQuery("", a.backup(stopping)))
 	mux.HandleFunc("GET /usage", checkQuery("kind prefix", a.withStorage(stopping, a.usage)))

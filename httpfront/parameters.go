@@ -16,7 +16,7 @@ const (
 	broadcastParams = "room kind event client user"
 	ticketParams    = "room kind " + paramStream
 	roomParams      = "kind"
-	roomListParams  = "after limit"
+	roomListParams  = "after limit cluster"
 
 	streamListParams = "prefix " + roomListParams
 )

@@ -204,6 +204,9 @@ func (q query) rooms() ([]persistence.RoomKey, error) {
 	}
 	rooms := make([]persistence.RoomKey, 0, len(names))
 	for _, name := range names {
+		if strings.HasSuffix(name, "*") {
+			return nil, errRoomText.withMessage("A stream can't listen to a pattern: only tokens have those. Name each room, as in room=a&room=b.")
+		}
 		room, err := roomKey(kind, name)
 		if err != nil {
 			return nil, err

@@ -40,6 +40,7 @@ func (s *Server) table() []route {
 		{method: post, pattern: "/rooms", handle: api.createRoom, query: roomParams, about: "A new room without a name", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}", handle: api.withRoom(api.room, accessSubscribe), query: roomParams, about: "One room: its object id, position and connection count", answers: typeJSON},
 		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}", handle: api.withRoom(api.deleteRoom, accessDelete), query: roomParams, about: "Delete a room", answers: typeJSON},
+		{method: get, pattern: "/rooms/{room}/inspect", handle: api.withRoom(api.inspect, accessInspect), query: inspectParams, about: "What a room has: stored values, alarms, work and subscribers", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}/history", handle: api.withRoom(api.history, accessSubscribe), query: roomParams, about: "The messages that a room keeps", answers: typeJSON},
 		{method: get, pattern: "/rooms/{room}/subscribers", handle: api.withRoom(api.subscribers, accessPresence), query: roomParams, about: "The streams of a room", answers: typeJSON},
 		{method: fasthttp.MethodDelete, pattern: "/rooms/{room}/subscribers/{client}", handle: api.withRoom(api.disconnect, accessPresence, accessPublish), query: roomParams, about: "End a client's streams of a room", answers: typeJSON},

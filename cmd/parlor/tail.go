@@ -201,12 +201,14 @@ func (t *tailer) event(m client.Message) error {
 	switch {
 	case m.Event == "": // an id without an event; with several rooms, only servers can read it
 		if len(t.options.rooms) == 1 {
+			t.skipErased(m.Room, seqOf(m.ID)+1)
 			t.report(t.order.bookmark(m.Room, m.ID))
 		}
 		return nil
 	case m.Event == "update" && !t.options.updates:
 		return nil
 	case !sse.Reserved(m.Event), m.ID != "": // erased is an event of the server, and has a place in the order
+		t.skipErased(m.Room, seqOf(m.ID))
 		t.report(t.order.message(m.Room, m.ID))
 		// In the plain format, an event without an id may be an update.
 		if m.ID != "" || t.options.format != "plain" {

@@ -91,6 +91,7 @@ func runTokenMake(_ context.Context, args []string, p process) error {
 	fs.Var((*list)(&grants.Subscribe), "subscribe", "`ROOM,...` to which the client may subscribe (default: none)")
 	fs.Var((*list)(&grants.Publish), "publish", "`ROOM,...` to which the client may publish (default: none)")
 	fs.Var((*list)(&grants.Delete), "delete", "`ROOM,...` that the client may delete (default: none)")
+	fs.Var((*list)(&grants.Inspect), "inspect", "`ROOM,...` whose stored values, alarms and work the client may see (default: none)")
 	fs.Var((*list)(&grants.Kinds), "kind", "`KIND,...` of these rooms; * for all kinds (default: the default kind)")
 	fs.BoolVar(&grants.Presence, "presence", false, "the client may see who is subscribed to the rooms of --subscribe")
 	if _, err := fs.Parse(args, 0, 0, p.stdout); err != nil {

@@ -120,7 +120,7 @@ func TestTokenRefuses(t *testing.T) {
 		{"a short key", []string{"--key-file", short}, cli.ExitUsage, "fewer than 32"},
 		{"an exposed key", []string{"--key-file", exposed}, cli.ExitUsage, "mode is 0644"},
 		{"a public key", []string{"--key-file", public}, cli.ExitUsage, "public keys only"},
-		{"a room that can't be", with("--subscribe", "a b"), cli.ExitUsage, "token_claims"},
+		{"a room that can't be", with("--subscribe", "a*b"), cli.ExitUsage, "token_claims"},
 		{"a star in the middle", with("--publish", "a*b"), cli.ExitUsage, "token_claims"},
 		{"a kind that can't be", with("--kind", "a/b"), cli.ExitUsage, "token_claims"},
 		{"an empty item", with("--subscribe", "a,,b"), cli.ExitUsage, "--subscribe"},

@@ -176,6 +176,9 @@ func (s *claims) print(line func(name, text string), now time.Time) {
 	if len(s.Grants.Delete) > 0 {
 		line("may delete", strings.Join(s.Grants.Delete, ", "))
 	}
+	if len(s.Grants.Inspect) > 0 {
+		line("may inspect", strings.Join(s.Grants.Inspect, ", "))
+	}
 	line("of kinds", kinds)
 	line("sees listeners", presence)
 }

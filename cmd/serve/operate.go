@@ -29,6 +29,7 @@ const forgetTimeout = time.Minute
 func (n *Node) nodeHandlers() map[string]actors.NodeHandler {
 	return map[string]actors.NodeHandler{
 		sizesHandler: func(_ context.Context, body []byte) ([]byte, error) { return answerSizes(n.store, body) },
+		awakeHandler: n.answerAwake,
 		awaitHandler: func(ctx context.Context, _ []byte) ([]byte, error) { return nil, n.awaitDeletions(ctx) },
 		purgeHandler: func(ctx context.Context, _ []byte) ([]byte, error) {
 			err := n.store.Purge(ctx)

@@ -310,6 +310,9 @@ func filePath(value string) (string, error) {
 	if value == "" {
 		return "", fmt.Errorf("must not be empty")
 	}
+	if strings.HasPrefix(value, "https://") || strings.HasPrefix(value, "http://") {
+		return "", fmt.Errorf("%q is a URL, but nothing is loaded from the network: download it, as with curl -o FILE URL, and write the name of the file", value)
+	}
 	if sign := home.FindString(value); sign != "" {
 		dir, err := os.UserHomeDir()
 		if err != nil {

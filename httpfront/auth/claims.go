@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/parlor-sse/parlor/actors"
 )
@@ -24,6 +25,7 @@ type Claims struct {
 	Kinds     []string
 	Presence  bool     // may see the subscribers of the rooms in Subscribe
 	Delete    []string // the rooms that the client may delete, written as in Subscribe
+	Inspect   []string // the rooms whose stored values, alarms and work the client may see
 
 	Payload json.RawMessage // the whole signed payload
 }
@@ -39,16 +41,17 @@ type Grants struct {
 	Presence  bool     `json:"presence,omitempty"`
 	Kinds     []string `json:"kinds,omitempty"`
 	Delete    []string `json:"delete,omitempty"`
+	Inspect   []string `json:"inspect,omitempty"`
 }
 
 // check returns what is wrong with the grants, or "".
 func (g *Grants) check() string {
-	for _, list := range [][]string{g.Subscribe, g.Publish, g.Delete, g.Kinds} {
+	for _, list := range [][]string{g.Subscribe, g.Publish, g.Delete, g.Inspect, g.Kinds} {
 		if len(list) > maxPatterns {
 			return "a list in the token's grants has more than 100 entries"
 		}
 	}
-	if slices.ContainsFunc(slices.Concat(g.Subscribe, g.Publish, g.Delete), badPattern) {
+	if slices.ContainsFunc(slices.Concat(g.Subscribe, g.Publish, g.Delete, g.Inspect), badPattern) {
 		return "the token's grants have a pattern that no room name can match"
 	}
 	if slices.ContainsFunc(g.Kinds, badKind) {
@@ -61,33 +64,44 @@ func (g *Grants) check() string {
 	return ""
 }
 
-// badPattern reports whether no room and no durable stream can match the pattern. Paths of durable
-// streams may have slashes.
+// badPattern reports whether no room and no durable stream can match the pattern. A pattern may
+// have any text that a URL may have for a room.
 func badPattern(pattern string) bool {
 	prefix, wild := strings.CutSuffix(pattern, "*")
 	if wild && prefix == "" {
 		return false
 	}
-	_, err := actors.ParseRoom(strings.ReplaceAll(prefix, "/", "-"))
-	return err != nil
+	if _, err := actors.ParseRoom(prefix); err == nil {
+		return false
+	}
+	return prefix == "" || len(prefix) > maxPatternBytes || strings.Contains(prefix, "*") ||
+		strings.ContainsFunc(prefix, unicode.IsControl) || pattern != strings.TrimSpace(pattern)
 }
+
+// maxPatternBytes is the length of the longest pattern, which is that of the longest path of a stream.
+const maxPatternBytes = 1024
 
 func badKind(kind string) bool { return kind != "*" && actors.ParseKind(kind) != nil }
 
 // MaySubscribe reports whether the client may subscribe to the room. The room is a name or an
 // object id, as the client wrote it.
 func (c *Claims) MaySubscribe(kind, room string) bool {
-	return c.reaches(kind) && matches(c.Subscribe, room)
+	return c.reaches(kind) && matchesRoom(c.Subscribe, kind, room)
 }
 
 // MayPublish reports whether the client may publish to the room.
 func (c *Claims) MayPublish(kind, room string) bool {
-	return c.reaches(kind) && matches(c.Publish, room)
+	return c.reaches(kind) && matchesRoom(c.Publish, kind, room)
 }
 
 // MayDelete reports whether the client may delete the room.
 func (c *Claims) MayDelete(kind, room string) bool {
-	return c.Unlimited() || c.reaches(kind) && matches(c.Delete, room)
+	return c.Unlimited() || c.reaches(kind) && matchesRoom(c.Delete, kind, room)
+}
+
+// MayInspect reports whether the client may see everything that the room has.
+func (c *Claims) MayInspect(kind, room string) bool {
+	return c.Unlimited() || c.reaches(kind) && matchesRoom(c.Inspect, kind, room)
 }
 
 // MaySeeSubscribers reports whether the client may see who is subscribed to the room.
@@ -113,6 +127,28 @@ func (c *Claims) reaches(kind string) bool {
 		return kind == actors.DefaultKind
 	}
 	return slices.Contains(c.Kinds, kind) || slices.Contains(c.Kinds, "*")
+}
+
+// matchesRoom is matches, but a pattern that is no name stands for the name that a URL makes of the
+// same text: orders/7 for orders~2F7. Durable streams and their subscriptions are named by their texts.
+func matchesRoom(patterns []string, kind, room string) bool {
+	if matches(patterns, room) {
+		return true
+	}
+	if strings.HasPrefix(kind, "durable.") || !strings.Contains(room, "~") {
+		return false
+	}
+	return slices.ContainsFunc(patterns, func(p string) bool {
+		text, wild := strings.CutSuffix(p, "*")
+		if _, err := actors.ParseRoom(text); err == nil {
+			return false
+		}
+		if !wild {
+			return room == actors.RoomFor(text)
+		}
+		prefix, whole := strings.CutSuffix(actors.RoomFor(text+"-"), "-") // a long text ends with a hash
+		return whole && strings.HasPrefix(room, prefix)
+	})
 }
 
 // matches reports whether one of the patterns matches the room. A prefix never matches an object

@@ -188,13 +188,13 @@ func TestForgedClaims(t *testing.T) {
 		grants(`{"subscribe":"*"}`):          auth.TokenClaims,
 		grants(`{"subscribe":[1]}`):          auth.TokenClaims,
 		grants(`{"subscribe":[""]}`):         auth.TokenClaims,
-		grants(`{"subscribe":["a b"]}`):      auth.TokenClaims,
-		grants(`{"subscribe":["a b"]}`):      auth.TokenClaims,
+		grants(`{"subscribe":[" a"]}`):       auth.TokenClaims,
+		grants(`{"subscribe":["a\nb"]}`):     auth.TokenClaims,
 		grants(`{"subscribe":["*a"]}`):       auth.TokenClaims,
 		grants(`{"subscribe":["a*b"]}`):      auth.TokenClaims,
 		grants(`{"subscribe":["a**"]}`):      auth.TokenClaims,
 		grants(`{"publish":["**"]}`):         auth.TokenClaims,
-		grants(`{"publish":["é"]}`):          auth.TokenClaims,
+		grants(`{"publish":["a*b"]}`):        auth.TokenClaims,
 		grants(`{"publish":` + many + `}`):   auth.TokenClaims,
 		grants(`{"subscribe":` + many + `}`): auth.TokenClaims,
 		grants(`{"kinds":` + many + `}`):     auth.TokenClaims,
@@ -204,8 +204,8 @@ func TestForgedClaims(t *testing.T) {
 		grants(`{"presence":"yes"}`):         auth.TokenClaims,
 		grants(`{"presence":1}`):             auth.TokenClaims,
 
-		grants(`{"subscribe":["` + strings.Repeat("a", 129) + `"]}`):  auth.TokenClaims,
-		grants(`{"subscribe":["` + strings.Repeat("a", 129) + `*"]}`): auth.TokenClaims,
+		grants(`{"subscribe":["` + strings.Repeat("a", 1025) + `"]}`):  auth.TokenClaims,
+		grants(`{"subscribe":["` + strings.Repeat("a", 1025) + `*"]}`): auth.TokenClaims,
 	} {
 		refused(t, v, payload, ours(`{"alg":"HS256"}`, payload), reason)
 	}

@@ -131,6 +131,7 @@ func parsePayload(raw []byte) (*payload, error) {
 	p := &payload{issuer: fields.Issuer, Claims: Claims{
 		Subject: fields.Subject, Payload: raw,
 		Subscribe: grants.Subscribe, Publish: grants.Publish, Kinds: grants.Kinds, Presence: grants.Presence, Delete: grants.Delete,
+		Inspect: grants.Inspect,
 	}}
 	var ok bool
 	if p.Expires, ok = date(fields.Expires); !ok {
@@ -177,6 +178,7 @@ var claimTypes = map[string]string{
 	"iss":              "a string",
 	"parlor.subscribe": `a list of strings such as ["lobby"]`,
 	"parlor.publish":   `a list of strings such as ["lobby"]`,
+	"parlor.inspect":   `a list of strings such as ["lobby"]`,
 	"parlor.delete":    `a list of strings such as ["lobby"]`,
 	"parlor.kinds":     `a list of strings such as ["room"]`,
 	"parlor.presence":  "true or false",

@@ -127,6 +127,14 @@ func (v *Verifier) open(token string) ([]byte, error) {
 			return body, nil
 		}
 	}
+	for _, k := range keys {
+		secret, ok := k.check.([]byte)
+		for _, end := range []string{"\n", "\r\n"} {
+			if ok && k.method(head.Alg).Verify(p.signed, signature, slices.Concat(secret, []byte(end))) == nil {
+				return nil, refuse(TokenSignature, "the token is signed with the secret and the line end after it in its file: remove the line end when you read the file")
+			}
+		}
+	}
 	return nil, refuse(TokenSignature, "the token is not signed by a key that is trusted here")
 }
 

@@ -4,6 +4,7 @@
 import { access, showAccess, useToken } from "./access.js";
 import { showCode } from "./code.js";
 import { bytesBefore, isDurable } from "./durable.js";
+import { refreshInside, refreshNodes, sendRequest } from "./inside.js";
 import { addRow, clearRows, plural } from "./messages.js";
 import { $ } from "./page.js";
 import { publish } from "./publish.js";
@@ -44,6 +45,7 @@ stream.report = {
       if (!$("connections").textContent) showCode(); // now the type is known
       $("connections").textContent = `${stream.type}, ${plural(bytesBefore(event.id), "byte")}`;
     }
+    if (event.kind === "skipped") return clearRows(event.data);
     if (event.kind === "message") showCode(event.name);
     addRow(event);
   },
@@ -67,12 +69,16 @@ function show() {
   clearRows(durable ? "Nothing yet. What is appended appears here at once." : "No messages yet. Publish one: it appears here at once.");
   showCode();
   stream.open(place);
+  $("request-answer").textContent = "";
+  refreshInside();
 }
 
 // reload loads everything again after a change of the token, which may show more or less.
 function reload() {
   stream.resume();
   refreshRooms();
+  refreshNodes();
+  refreshInside();
 }
 
 // onLink opens a room or a durable stream of a list.
@@ -96,6 +102,8 @@ onSubmit("room-form", () => {
   show();
 });
 onSubmit("publish-form", () => publish(false));
+onSubmit("request-form", sendRequest);
+$("inside").addEventListener("toggle", refreshInside);
 onSubmit("token-form", () => {
   if (useToken()) reload();
 });
@@ -122,10 +130,16 @@ addEventListener("popstate", () => {
   readAddress();
   show();
 });
+addEventListener("pagehide", () => stream.pause());
 addEventListener("pageshow", (event) => {
   if (event.persisted) stream.resume(); // the browser kept the page, but not its connection
 });
-setInterval(pollRooms, pollEvery);
+setInterval(() => {
+  pollRooms();
+  if (document.hidden) return;
+  refreshNodes();
+  refreshInside();
+}, pollEvery);
 
 ask("health").then((text) => {
   const { node, version } = JSON.parse(text);
@@ -134,5 +148,6 @@ ask("health").then((text) => {
 
 readAddress();
 const awake = await refreshRooms();
+if (awake.length > 0) refreshNodes(); // otherwise the first poll loads them
 if (!place.room) goTo(`?${queryOf(busiest(awake))}`);
 show();

@@ -16,7 +16,7 @@ export function pathOf({ room }) {
   return `v1/stream/${path.includes("..") ? path : path.replaceAll("%2F", "/")}`;
 }
 
-const longest = 1 << 20; // bytes that the page reads of a stream when it opens it
+const longest = 64 << 20; // bytes that the page reads of a stream when it opens it
 
 // bytesBefore returns how many bytes of the stream are before an offset.
 export const bytesBefore = (offset) => Number(offset.split("_")[1]);
@@ -27,6 +27,7 @@ export class Reader {
   closed = false;
   #place;
   #old = true; // what comes was appended before the page asked for it
+  #skipped = false; // the stream was too long to be read, and the page has not said so yet
   #decoder = new TextDecoder();
 
   constructor(place) {
@@ -42,7 +43,8 @@ export class Reader {
       if (!response.ok) return response;
       this.type = response.headers.get("Content-Type");
       const end = response.headers.get("Stream-Next-Offset");
-      last = bytesBefore(end) > longest ? end : "-1";
+      this.#skipped = bytesBefore(end) > longest;
+      last = this.#skipped ? end : "-1";
     }
     return fetch(`${pathOf(this.#place)}?offset=${last}&live=sse`, options);
   }
@@ -54,7 +56,9 @@ export class Reader {
       const { upToDate, streamClosed } = JSON.parse(text);
       this.#old &&= !upToDate;
       this.closed = streamClosed === true;
-      return [{ kind: "quiet", name, id, data: text }];
+      const notes = this.#skipped ? [{ kind: "skipped", data: "This stream is too long for this page, which shows only what is appended now. parlor stream read prints all of it." }] : [];
+      this.#skipped = false;
+      return [...notes, { kind: "quiet", name, id, data: text }];
     }
     const old = this.#old;
     if (isJSON(this.type)) return exact(text).map((value) => ({ kind: "data", name, id, old, data: JSON.stringify(value) }));

@@ -29,6 +29,9 @@ export function addRow({ kind, name, id, data, old }) {
 
 const maxText = 1 << 20; // characters
 
+// colours matches the codes with which programs colour their output in a terminal.
+const colours = new RegExp(`${String.fromCharCode(27)}\\[[0-9;?]*[A-Za-z]`, "g");
+
 // addText adds to the row with the text of a durable stream. While the end of the text is visible, it
 // stays visible.
 function addText(text, old) {
@@ -43,6 +46,7 @@ function addText(text, old) {
   }
   const [time, pre] = row.children;
   time.replaceWith(timeOf(undefined, old));
+  text = text.replace(colours, "");
   pre.append(text);
   row.size = (row.size ?? 0) + text.length;
   for (; row.size > maxText && pre.childNodes.length > 1; pre.firstChild.remove()) row.size -= pre.firstChild.length;

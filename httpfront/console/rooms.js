@@ -53,7 +53,7 @@ export async function refreshRooms() {
   const as = access.headers;
   try {
     denied = undefined;
-    const { rooms, next, kinds = [] } = JSON.parse(await ask(`rooms?limit=${shown}`));
+    const { rooms, next, kinds = [] } = JSON.parse(await ask(`rooms?limit=${shown}&cluster=true`));
     renderKinds([...kinds, ...rooms.map((info) => info.kind)]);
     renderRooms(rooms);
     $("rooms-note").textContent = next ? `This list has ${shown} of the rooms that are awake. Enter a name to open another room.` : note;

@@ -32,7 +32,7 @@ export async function ask(path, options) {
     throw new Error(`The server does not answer.${options?.method === "POST" ? inDoubt : ""}`);
   }
   const why = response.ok ? "" : refusal(response, text);
-  access.update(as, response.status, why);
+  if (!options?.optional) access.update(as, response.status, why); // the page works without optional answers
   if (response.ok) return text;
   throw Object.assign(new Error(why), { status: response.status });
 }

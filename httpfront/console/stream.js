@@ -46,6 +46,11 @@ class Stream {
     this.report.status("idle");
   }
 
+  // pause gives the connection back while the browser keeps the page for its Back button.
+  pause() {
+    this.#abort.abort();
+  }
+
   // resume opens the stream again after its last message: after close, or with another token.
   resume() {
     if (!this.#place) return;
@@ -174,7 +179,7 @@ class Stream {
     const data = frame.data.join("\n");
     const name = frame.event ?? "message";
     let kind = notices.has(name) ? name : "message";
-    if (name === "message" || name === "heartbeat") kind = "quiet"; // the greeting has no name
+    if (frame.event === undefined || name === "heartbeat") kind = "quiet"; // the greeting has no name
     if (name === "update") kind = objectOf(data)?.connectionCount === undefined ? "update" : "quiet";
     this.report.event({ kind, name, id: frame.id ?? "", data });
   }
