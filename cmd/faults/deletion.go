@@ -135,7 +135,11 @@ func marksInBackup(path string) (marks []string, err error) {
 }
 
 // searchDisks lets one node purge all disks, and records which of the auditors' writes each disk has.
+// A short run leaves this out, because a purge waits until the deleted rooms are forgotten.
 func (r *run) searchDisks(ctx context.Context) error {
+	if r.short {
+		return nil
+	}
 	began := r.recorder.Now()
 	if err := nodes.Run(ctx, []string{r.parlor, "purge", "--admin", "http://" + r.pick(r.nodes).Admin}); err != nil {
 		return err

@@ -132,8 +132,8 @@ var faults = []fault{
 var neverShortened = []string{"owner-cut", "disk-hangs", "zone-cut", "two-away", "delete-cut", "damaged-table", "disks-tight"}
 
 // ciFaults are tested for each change. Together they take a few minutes. Some include others: zone-away
-// kills owners, and delete-cut cuts one off.
-var ciFaults = []string{"kill-all", "zombie", "zone-away", "delete-cut", "restore-by-node", "empty-disk", "broker-away"}
+// kills owners, and delete-cut cuts one off, which still believes that it owns its rooms.
+var ciFaults = []string{"kill-all", "zone-away", "delete-cut", "restore-by-node", "empty-disk", "broker-away"}
 
 // missing returns why a fault can't run with so many nodes on that network, or "" if it can.
 func (f fault) missing(nodes int, n network.Network) string {
