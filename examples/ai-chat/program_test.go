@@ -26,6 +26,7 @@ func TestProgram(t *testing.T) {
 	finish := askWithFetch(t, b.NewTab(programs.start("fetch.js", n)))
 	page := programs.start("server.js", n)
 	inBrowser(t, c, b, page, func() string { return newestAnswer(t, page) })
+	regenerate(t, b.NewTab(page))
 	finish()
 	programs.replaceRedis(n)
 }
@@ -105,6 +106,19 @@ func inBrowser(t *testing.T, c *nodetest.Cluster, b *chromium.Browser, page stri
 	second.WantNoPageErrors("network error")
 	first.Close()
 	second.Close()
+}
+
+// regenerate replaces the answer that inBrowser has stopped. After a reload, the page has only the new one.
+func regenerate(t *testing.T, tab *chromium.Tab) {
+	tab.Until(`document.querySelector('[data-end="stopped"]') && document.querySelector("#again")`)
+	first := tab.Texts(".answer")[0]
+	tab.Click("#again")
+	tab.Until(`document.querySelectorAll(".answer")[1]?.textContent.endsWith(" 200")`)
+	waitForAnswers(t, tab, first, answerTo("Again"))
+	tab.Run(nil, "location.reload();")
+	tab.Until(`document.querySelectorAll('[data-end="done"]').length === 2`)
+	waitForAnswers(t, tab, first, answerTo("Again"))
+	tab.WantNoPageErrors()
 }
 
 func ask(tab *chromium.Tab, question string) {

@@ -10,13 +10,20 @@ const chat = new Chat({ id, transport: { ...transport, resumeStreamIsReplay: tru
 
 // All windows get the questions and the complete answers from here.
 new EventSource(api).addEventListener("data", (event) => {
-  const news = JSON.parse(event.data).filter((message) => !chat.messages.some(({ id }) => id === message.id));
-  chat.messages = [...chat.messages, ...news];
-  if (news.at(-1)?.role === "user") chat.resumeStream();
+  const news = JSON.parse(event.data);
+  const reading = chat.status === "submitted" || chat.status === "streaming";
+  let messages = chat.messages;
+  for (const item of news) {
+    const at = messages.findIndex(({ id }) => id === (item.after ?? item.id));
+    if (!item.run) messages = at < 0 ? [...messages, item] : messages.with(at, item);
+    else if (!reading) messages = messages.slice(0, at + 1); // Regenerate replaces an answer
+  }
+  chat.messages = messages;
+  if (news.at(-1).run && !reading) chat.resumeStream();
 });
 
 function Page() {
-  const { messages, sendMessage, resumeStream, status, error } = useChat({ chat });
+  const { messages, sendMessage, regenerate, resumeStream, status, error } = useChat({ chat });
   const [question, setQuestion] = useState("");
   const offline = error instanceof TypeError; // this is how fetch reports a broken connection
   const busy = offline || status === "submitted" || status === "streaming";
@@ -29,6 +36,12 @@ function Page() {
     return () => clearTimeout(timer);
   }, [error]);
 
+  // The page scrolls along, unless the user has scrolled up.
+  useEffect(() => {
+    const { scrollHeight } = document.documentElement;
+    if (scrollHeight - scrollY - innerHeight < 200) scrollTo(0, scrollHeight);
+  }, [messages]);
+
   const ask = (event) => {
     event.preventDefault();
     sendMessage({ text: question });
@@ -40,13 +53,14 @@ function Page() {
     <>
       <h1>Ask</h1>
       <ol id="talk" aria-label="Questions and answers">
-        {messages.map(({ id, role, parts }) => (
-          <li key={id} className={role === "user" ? "question" : "answer"}>
+        {messages.map(({ id, role, parts, metadata }) => (
+          <li key={id} className={role === "user" ? "question" : "answer"} data-end={metadata?.end}>
             {parts.map((part) => part.type === "text" && part.text)}
           </li>
         ))}
       </ol>
       {busy && <button className="stop" onClick={stop}>Stop</button>}
+      {!busy && messages.length > 0 && <button id="again" onClick={() => regenerate()}>Regenerate</button>}
       {error && !offline && <p role="alert">{error.message}</p>}
       <form id="ask" onSubmit={ask}>
         <input id="question" aria-label="Question" placeholder="Ask something" autoComplete="off" required autoFocus

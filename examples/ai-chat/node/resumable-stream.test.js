@@ -15,7 +15,7 @@ async function textOf(stream) {
   return text;
 }
 
-const { createNewResumableStream, resumeExistingStream } = createResumableStreamContext({ waitUntil: null });
+const { createNewResumableStream, hasExistingStream, resumeExistingStream } = createResumableStreamContext({ waitUntil: null });
 assert.equal(await resumeExistingStream("numbers"), undefined);
 const first = (await createNewResumableStream("numbers", () => ReadableStream.from(count()))).getReader();
 const { value } = await first.read();
@@ -27,3 +27,16 @@ const [all, rest] = await Promise.all([
 assert.equal(all, Array.from({ length: 50 }, (_, i) => `${i + 1} `).join(""));
 assert.equal(value + rest, all);
 assert.equal(await resumeExistingStream("numbers"), null);
+assert.deepEqual([await hasExistingStream("numbers"), await hasExistingStream("none")], ["DONE", null]);
+
+// A second answer with the same id replaces the first one, also while that is being written.
+const replaced = await createNewResumableStream("twice", () => ReadableStream.from(count()));
+await replaced.getReader().read();
+assert.equal(await textOf(await createNewResumableStream("twice", () => ReadableStream.from(count()))), all);
+
+// A model that fails ends the answer with an error.
+async function* fail() {
+  yield "1 ";
+  throw new Error("no model");
+}
+await assert.rejects(textOf(await createNewResumableStream("failed", () => ReadableStream.from(fail()))), /no model/);
