@@ -37,7 +37,7 @@ const (
 
 // exposedDurable are headers of answers about streams that pages of other origins may read.
 const exposedDurable = "ETag, Stream-Next-Offset, Stream-Up-To-Date, Stream-Closed, Stream-Cursor, Stream-TTL, Stream-Expires-At, " +
-	"Producer-Epoch, Producer-Seq, Producer-Expected-Seq, Producer-Received-Seq"
+	"Producer-Epoch, Producer-Seq, Producer-Expected-Seq, Producer-Received-Seq, " + durable.HeaderEnding
 
 // setCommonHeaders sets the headers that every answer about a stream has.
 func (d *durableAPI) setCommonHeaders(h *fasthttp.ResponseHeader) {
@@ -261,6 +261,9 @@ func describePiece(h *fasthttp.ResponseHeader, p *durable.Piece) {
 	if p.Closed {
 		h.Set(durable.HeaderClosed, "true")
 	}
+	if p.Ending != "" {
+		h.Set(durable.HeaderEnding, p.Ending)
+	}
 }
 
 // poll answers with the piece, or if it is empty, waits for data.
@@ -372,11 +375,8 @@ var errLongPath = refusal{
 }
 
 // listStreams answers with a page of the streams of the cluster. The client has to be allowed to read all
-// streams, and not only to list rooms.
+// streams with the prefix.
 func (d *durableAPI) listStreams(rq *request) error {
-	if err := d.auth.authorizeDurable(rq, accessSubscribe, anyPath); err != nil {
-		return err
-	}
 	q := queryReader{query: rq.query}
 	limit, prefix, after := q.number("limit", pageMax, pageDefault), q.text("prefix"), q.text("after")
 	if q.err != nil {
@@ -384,6 +384,9 @@ func (d *durableAPI) listStreams(rq *request) error {
 	}
 	if len(prefix) > durable.MaxPath || len(after) > durable.MaxPath {
 		return errLongPath
+	}
+	if err := d.auth.authorizeDurable(rq, accessSubscribe, prefix+anyPath); err != nil {
+		return err
 	}
 	paths, next, err := d.subscriptions().List(d.rooms.ctx, prefix, after, max(1, limit))
 	if err != nil {

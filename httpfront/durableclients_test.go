@@ -151,3 +151,17 @@ func TestAppendsThatAreRefused(t *testing.T) {
 		t.Errorf("the stream has %s", got)
 	}
 }
+
+// TestReadersLearnTheEnding follows a stream whose writer is gone.
+func TestReadersLearnTheEnding(t *testing.T) {
+	t.Parallel()
+	_, addr := start(t, realRooms{openSystem(t, durable.Kind())})
+	url := urlOf(t, addr) + durableRoot + "answer"
+	wantStatus(t, 201, "PUT", url, "Once", "Content-Type", plainText, "Parlor-Close-After", "1")
+	if _, events := wantStatus(t, 200, "GET", url+"?offset=-1&live=sse", ""); !strings.Contains(events, `"streamClosed":true,"streamEnding":"abandoned"`) {
+		t.Errorf("the events are %q", events)
+	}
+	if res, _ := wantStatus(t, 200, "GET", url, ""); res.Header.Get(durable.HeaderEnding) != "abandoned" {
+		t.Errorf("the headers are %v", res.Header)
+	}
+}

@@ -174,6 +174,7 @@ type control struct {
 	Cursor   string `json:"streamCursor,omitempty"`
 	UpToDate bool   `json:"upToDate,omitempty"`
 	Closed   bool   `json:"streamClosed,omitempty"`
+	Ending   string `json:"streamEnding,omitempty"`
 }
 
 // renderPiece returns a piece and where it ends as events. That offset is also the id of both events,
@@ -187,7 +188,7 @@ func renderPiece(p *durable.Piece, cursor string) []byte {
 		}
 		events = appendDurable(events, "data", p.To, data)
 	}
-	c := control{Next: p.To, UpToDate: p.UpToDate, Closed: p.Closed}
+	c := control{Next: p.To, UpToDate: p.UpToDate, Closed: p.Closed, Ending: p.Ending}
 	if !p.Closed {
 		c.Cursor = cursor
 	}

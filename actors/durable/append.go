@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"errors"
 	"net/http"
 	"time"
 	"unicode/utf8"
@@ -15,6 +16,10 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 		return err
 	}
 	from, err := producerOf(r.Header)
+	if err != nil {
+		return err
+	}
+	ending, err := b.endingOf(r.Header)
 	if err != nil {
 		return err
 	}
@@ -79,12 +84,12 @@ func (b *stream) append(ctx *actors.Context, s *state, w http.ResponseWriter, r 
 		from.describe(w.Header(), from.Seq)
 	}
 	if closing {
-		s.Closed, s.Closer = true, from
+		s.Closed, s.Closer, s.Ending = true, from, ending
 	}
 	if err := b.add(ctx, s, data); err != nil {
 		return err
 	}
-	if err := s.saveAsUsed(ctx); err != nil {
+	if err := errors.Join(s.expectAppend(ctx), s.saveAsUsed(ctx)); err != nil {
 		return err
 	}
 	s.answer(w, status)

@@ -2,6 +2,7 @@ package durable
 
 import (
 	"crypto/rand"
+	"errors"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,6 +15,12 @@ import (
 func (b *stream) create(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request) error {
 	wanted, err := wantedState(r.Header)
 	if err != nil {
+		return err
+	}
+	if wanted.Ending, err = b.endingOf(r.Header); err != nil {
+		return err
+	}
+	if wanted.CloseAfter, err = b.closeAfter(r.Header); err != nil {
 		return err
 	}
 	body, err := b.bodyOf(r)
@@ -67,7 +74,7 @@ func (b *stream) begin(ctx *actors.Context, s *state, body []byte, w http.Respon
 			return err
 		}
 	}
-	if err := s.save(ctx); err != nil {
+	if err := errors.Join(s.expectAppend(ctx), s.save(ctx)); err != nil {
 		return err
 	}
 	if err := s.register(ctx); err != nil {
@@ -121,7 +128,7 @@ func confirm(s, wanted *state, w http.ResponseWriter) error {
 	if s.Deleted {
 		return conflict(w, "deleted_stream", "The stream at this path is deleted, but forks still need its data.")
 	}
-	same := s.Closed == wanted.Closed && (wanted.Source == nil) == (s.Source == nil)
+	same := s.Closed == wanted.Closed && s.CloseAfter == wanted.CloseAfter && (wanted.Source == nil) == (s.Source == nil)
 	if wanted.Source == nil {
 		same = same && mediaType(s.Type) == mediaType(wanted.Type) &&
 			sameTTL(s.TTL, wanted.TTL) && sameTime(s.Expires, wanted.Expires)

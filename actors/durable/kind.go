@@ -118,9 +118,9 @@ const (
 	alarmAsked   = "asked"
 )
 
-// Alarm deletes the stream when its time is over, releases rooms that this one does not read, and
+// Alarm closes or deletes the stream when its time is over, releases rooms that this one does not read, and
 // tells subscriptions what is new.
-func (*stream) Alarm(ctx *actors.Context, a actors.AlarmInfo) error {
+func (b *stream) Alarm(ctx *actors.Context, a actors.AlarmInfo) error {
 	switch a.Name {
 	case alarmRelease:
 		return release(ctx)
@@ -134,8 +134,11 @@ func (*stream) Alarm(ctx *actors.Context, a actors.AlarmInfo) error {
 	if s == nil || err != nil || s.Deleted {
 		return err
 	}
-	if a.Name == alarmRegister {
+	switch a.Name {
+	case alarmRegister:
 		return s.register(ctx)
+	case alarmAbandon:
+		return b.abandon(ctx, s)
 	}
 	return s.save(ctx) // it was used meanwhile
 }

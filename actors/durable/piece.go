@@ -24,6 +24,7 @@ type Piece struct {
 	From, To string        // offsets of the two ends
 	UpToDate bool          // the stream had nothing more
 	Closed   bool          // and never will have
+	Ending   string        // of a piece that is Closed: see HeaderEnding
 	Last     string        // id of the room's newest message, for actors.System.Wait
 	TTL      time.Duration // after which the stream is deleted unless it is used; 0 if it has none
 }
@@ -34,7 +35,7 @@ func (p *Piece) Tag() string {
 	end := ""
 	switch {
 	case p.Closed:
-		end = ":c"
+		end = ":c" + p.Ending
 	case p.UpToDate:
 		end = ":u"
 	}
@@ -49,7 +50,7 @@ func (s *state) matches(values []string) bool {
 	for tag := range strings.SplitSeq(strings.Join(values, ","), ",") {
 		tag = strings.TrimSpace(tag)
 		fields := strings.Split(strings.Trim(tag, `"`), ":")
-		if tag == "*" || len(fields) == 4 && fields[0] == s.ID && fields[2] == s.tail() && (fields[3] == "c") == s.Closed {
+		if tag == "*" || len(fields) == 4 && fields[0] == s.ID && fields[2] == s.tail() && strings.HasPrefix(fields[3], "c") == s.Closed {
 			return true
 		}
 	}
@@ -68,7 +69,7 @@ func (p *Piece) Until(offset string) bool {
 		return false
 	}
 	if end != to {
-		p.Data, p.To, p.UpToDate, p.Closed = p.Data[:left], offset, false, false
+		p.Data, p.To, p.UpToDate, p.Closed, p.Ending = p.Data[:left], offset, false, false, ""
 	}
 	return true
 }
@@ -110,6 +111,7 @@ func readPiece(ctx context.Context, call Caller, room persistence.RoomKey, offse
 			}
 			p.add(reply.Body)
 			p.To, p.UpToDate, p.Closed = h.Get(HeaderNext), h.Get(HeaderUpToDate) != "", h.Get(HeaderClosed) != ""
+			p.Ending = h.Get(HeaderEnding)
 			if more = h.Get(headerMore) != ""; !more {
 				return p, nil
 			}

@@ -87,9 +87,7 @@ func read(ctx *actors.Context, s *state, w http.ResponseWriter, r *http.Request)
 	h.Set(HeaderNext, o.String())
 	if next == s.Tail {
 		h.Set(HeaderUpToDate, "true")
-		if s.Closed {
-			h.Set(HeaderClosed, "true")
-		}
+		s.describeClosed(h)
 	}
 	_, err = w.Write(out)
 	return err

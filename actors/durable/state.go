@@ -23,30 +23,32 @@ const (
 
 // state is what a stream is, without its data.
 type state struct {
-	ID        string        `json:"id"`                  // of this stream; a later one with the same path has another
-	Path      string        `json:"path,omitempty"`      // under which the directory lists it; empty if it does not
-	Type      string        `json:"type"`                // media type, as the creator wrote it
-	Born      int64         `json:"born"`                // number of the first era; forks have that of their source
-	Made      int64         `json:"made,omitempty"`      // of a fork: when it was created, as the number of an era
-	Era       int64         `json:"era,omitempty"`       // of the offset at Tail; 0 for Born
-	BeginEra  int64         `json:"beginEra,omitempty"`  // of the offset at Begin; 0 for Born
-	Of        string        `json:"of,omitempty"`        // of a part: the room of its stream
-	Begin     int64         `json:"begin,omitempty"`     // position of the first byte that the room itself has
-	Tail      int64         `json:"tail"`                // position of the end
-	Moving    []int64       `json:"moving,omitempty"`    // where parts of the first era begin that other rooms may have, and that are still here, too
-	MovingTo  []string      `json:"movingTo,omitempty"`  // the rooms of such parts that end in later eras
-	Producers int           `json:"producers,omitempty"` // how many are stored
-	Swept     int64         `json:"swept,omitempty"`     // when old producers were last removed, in Unix milliseconds
-	Closed    bool          `json:"closed,omitempty"`
-	Closer    *producerMark `json:"closer,omitempty"` // request that has closed the stream, if it had a producer
-	Seq       string        `json:"seq,omitempty"`    // the last Stream-Seq
-	TTL       *int64        `json:"ttl,omitempty"`    // seconds without use after which the stream is deleted
-	Expires   string        `json:"expires,omitempty"`
-	Used      int64         `json:"used,omitempty"`    // when the stream was used last, in Unix milliseconds, if it has a TTL
-	Deleted   bool          `json:"deleted,omitempty"` // only forks still read it
-	Trimmed   bool          `json:"trimmed,omitempty"` // the end is removed, because no fork reads it
-	Source    *source       `json:"source,omitempty"`  // of a fork
-	Notified  int64         `json:"told,omitempty"`    // when its followers were last notified, in Unix milliseconds; 0 if there are none
+	ID         string        `json:"id"`                  // of this stream; a later one with the same path has another
+	Path       string        `json:"path,omitempty"`      // under which the directory lists it; empty if it does not
+	Type       string        `json:"type"`                // media type, as the creator wrote it
+	Born       int64         `json:"born"`                // number of the first era; forks have that of their source
+	Made       int64         `json:"made,omitempty"`      // of a fork: when it was created, as the number of an era
+	Era        int64         `json:"era,omitempty"`       // of the offset at Tail; 0 for Born
+	BeginEra   int64         `json:"beginEra,omitempty"`  // of the offset at Begin; 0 for Born
+	Of         string        `json:"of,omitempty"`        // of a part: the room of its stream
+	Begin      int64         `json:"begin,omitempty"`     // position of the first byte that the room itself has
+	Tail       int64         `json:"tail"`                // position of the end
+	Moving     []int64       `json:"moving,omitempty"`    // where parts of the first era begin that other rooms may have, and that are still here, too
+	MovingTo   []string      `json:"movingTo,omitempty"`  // the rooms of such parts that end in later eras
+	Producers  int           `json:"producers,omitempty"` // how many are stored
+	Swept      int64         `json:"swept,omitempty"`     // when old producers were last removed, in Unix milliseconds
+	Closed     bool          `json:"closed,omitempty"`
+	Ending     string        `json:"ending,omitempty"`     // see HeaderEnding
+	CloseAfter int64         `json:"closeAfter,omitempty"` // see headerCloseAfter
+	Closer     *producerMark `json:"closer,omitempty"`     // request that has closed the stream, if it had a producer
+	Seq        string        `json:"seq,omitempty"`        // the last Stream-Seq
+	TTL        *int64        `json:"ttl,omitempty"`        // seconds without use after which the stream is deleted
+	Expires    string        `json:"expires,omitempty"`
+	Used       int64         `json:"used,omitempty"`    // when the stream was used last, in Unix milliseconds, if it has a TTL
+	Deleted    bool          `json:"deleted,omitempty"` // only forks still read it
+	Trimmed    bool          `json:"trimmed,omitempty"` // the end is removed, because no fork reads it
+	Source     *source       `json:"source,omitempty"`  // of a fork
+	Notified   int64         `json:"told,omitempty"`    // when its followers were last notified, in Unix milliseconds; 0 if there are none
 }
 
 // source says which stream a fork continues, as its creator wrote it.
@@ -130,7 +132,5 @@ func (s *state) describe(h http.Header) {
 
 func (s *state) describeEnd(h http.Header) {
 	h.Set(HeaderNext, s.tail())
-	if s.Closed {
-		h.Set(HeaderClosed, "true")
-	}
+	s.describeClosed(h)
 }
