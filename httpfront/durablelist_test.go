@@ -43,8 +43,10 @@ func TestStreamList(t *testing.T) {
 		{"?prefix=" + strings.Repeat("a", durable.MaxPath+1), operator, 400, ""},
 		{"", "", 401, ""},
 		{"", grant("*", "room"), 403, ""},
-		{"", grant("*", durable.KindName), 403, ""},
-		{"?prefix=jobs/", grant("jobs/*", "*"), 403, ""},
+		{"", grant("*", durable.KindName), 200, all},
+		{"?prefix=jobs/", grant("jobs/*", "*"), 200, `{"streams":[{"path":"jobs/1"},{"path":"jobs/2"}],"next":""}`},
+		{"?prefix=jobs", grant("jobs/*", "*"), 403, ""},
+		{"?prefix=jobs/", grant("jobs/", "*"), 403, ""},
 	} {
 		var header []string
 		if tt.token != "" {

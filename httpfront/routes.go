@@ -85,7 +85,7 @@ func (s *Server) durableRoutes() (routes []route) {
 	// The list is not part of the protocol, so a program may have its path.
 	if !slices.ContainsFunc(s.cfg.Routes, func(r Route) bool { return r.Pattern == "/streams" }) {
 		routes = append(routes, route{
-			method: fasthttp.MethodGet, pattern: "/streams", handle: d.listStreams, query: streamListParams, needs: Everything,
+			method: fasthttp.MethodGet, pattern: "/streams", handle: d.listStreams, query: streamListParams, needs: Authenticated,
 			about: "Paths of the Durable Streams", answers: typeJSON,
 		}, route{
 			method: fasthttp.MethodDelete, pattern: "/streams", handle: d.deleteStreams, query: streamListParams,
