@@ -17,9 +17,10 @@ import (
 
 // Names of the handlers with which nodes answer each other.
 const (
-	sizesHandler = "sizes"
-	awaitHandler = "await-deletions"
-	purgeHandler = "purge"
+	sizesHandler   = "sizes"
+	releaseHandler = "await-releases"
+	awaitHandler   = "await-deletions"
+	purgeHandler   = "purge"
 )
 
 // forgetTimeout is how long a purge waits until the names of deleted rooms are forgotten.
@@ -28,9 +29,10 @@ const forgetTimeout = time.Minute
 // nodeHandlers returns what this node does for commands that were sent to any node.
 func (n *Node) nodeHandlers() map[string]actors.NodeHandler {
 	return map[string]actors.NodeHandler{
-		sizesHandler: func(_ context.Context, body []byte) ([]byte, error) { return answerSizes(n.store, body) },
-		awakeHandler: n.answerAwake,
-		awaitHandler: func(ctx context.Context, _ []byte) ([]byte, error) { return nil, n.awaitDeletions(ctx) },
+		sizesHandler:   func(_ context.Context, body []byte) ([]byte, error) { return answerSizes(n.store, body) },
+		awakeHandler:   n.answerAwake,
+		releaseHandler: func(ctx context.Context, _ []byte) ([]byte, error) { return nil, awaitReleases(ctx, n.store) },
+		awaitHandler:   func(ctx context.Context, _ []byte) ([]byte, error) { return nil, n.awaitDeletions(ctx) },
 		purgeHandler: func(ctx context.Context, _ []byte) ([]byte, error) {
 			err := n.store.Purge(ctx)
 			if errors.Is(err, persistence.ErrCorrupt) {
@@ -115,6 +117,7 @@ func (s storage) Purge(ctx context.Context) []httpfront.NodeOutcome {
 		outcomes = append(outcomes, httpfront.NodeOutcome{Node: node})
 	}
 	// One node may delete a stream, and tell another one to drop a part of it.
+	s.askAll(ctx, releaseHandler, outcomes)
 	s.askAll(ctx, awaitHandler, outcomes)
 	s.askAll(ctx, purgeHandler, outcomes)
 	return outcomes
