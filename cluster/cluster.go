@@ -104,7 +104,7 @@ func (c *Cluster) open() (err error) {
 	if c.published, err = openPublished(filepath.Join(dir, ringFile)); err != nil {
 		return err
 	}
-	if err := c.checkSettings(c.published.document()); err != nil {
+	if err := c.checkSettings(c.published.document(), true); err != nil {
 		return err
 	}
 	c.net.port, err = control.Open(control.Config{

@@ -226,15 +226,6 @@ func TestEmptiedDiskIsAnotherServer(t *testing.T) {
 	n.Ring("n2", "n3")
 }
 
-func handedOver(v *cluster.View) bool {
-	for _, done := range v.Handover {
-		if !done {
-			return false
-		}
-	}
-	return true
-}
-
 // TestOldRingWaitsForMissingReplicas kills a node whose replicas are needed, because another
 // node has lost its own. The old ring must wait for it.
 func TestOldRingWaitsForMissingReplicas(t *testing.T) {

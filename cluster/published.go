@@ -190,7 +190,9 @@ func (c *Cluster) publish(ctx context.Context) {
 // publishOne publishes the document. It reports false if the node has to stop.
 func (c *Cluster) publishOne(doc agree.Document) bool {
 	if doc.Formed() {
-		if err := c.checkSettings(doc); err != nil {
+		// After a start, Raft repeats old documents, whose settings say nothing about the present.
+		current := c.contact.isConfirmed() && doc.Number >= c.published.document().Number
+		if err := c.checkSettings(doc, current); err != nil {
 			c.fail(err)
 			return false
 		}
@@ -254,16 +256,17 @@ func names(r agree.Ring) []string {
 
 const sameUntilUpgraded = "all nodes need the same until all of them have run this release together"
 
-// checkSettings returns an error if the node's settings or its release don't fit its cluster.
-func (c *Cluster) checkSettings(doc agree.Document) error {
+// checkSettings returns an error if the node's settings or its release don't fit its cluster. It
+// compares the settings only with a current document.
+func (c *Cluster) checkSettings(doc agree.Document, current bool) error {
 	switch {
 	case !doc.Formed():
 		return nil
 	case doc.Format > agree.Format:
 		return errors.New("the cluster runs a later release of Parlor: start this node with that release")
-	case doc.Format == 0 && doc.Replicas != c.cfg.Replicas:
+	case current && doc.Format == 0 && doc.Replicas != c.cfg.Replicas:
 		return fmt.Errorf("this node is set to %d replicas, and its cluster to %d: %s", c.cfg.Replicas, doc.Replicas, sameUntilUpgraded)
-	case doc.Format == 0 && doc.History != c.cfg.History:
+	case current && doc.Format == 0 && doc.History != c.cfg.History:
 		return fmt.Errorf("this node is set to a history of %d, and its cluster to %d: %s", c.cfg.History, doc.History, sameUntilUpgraded)
 	case c.record.Cluster() != "" && c.record.Cluster() != doc.Cluster:
 		return fmt.Errorf("this node belongs to cluster %s, but its ring to cluster %s", c.record.Cluster(), doc.Cluster)

@@ -44,7 +44,7 @@ groups:
           summary: "Rooms wait for node {{ $labels.peer }}. In all, {{ $value }} rooms are known to wait for absent nodes."
           action: >-
             Start the absent nodes, and nothing is lost. The rooms wait however long it takes. If the disks are lost,
-            "parlor members give-up" says what that costs, and with --yes lets the rooms continue.
+            "parlor members give-up" says what that costs, and can let the rooms continue.
 
       - alert: ParlorNodeAbsent
         expr: max by (job, peer) (parlor_cluster_node_absent{state="failed"})

@@ -24,9 +24,16 @@ func TestClusterRollingRestart(t *testing.T) {
 
 // TestClusterUpgrade does the same with nodes of the previous release, which are replaced by this
 // version one after the other. Until the last one is replaced, both versions must work together.
+// After that, a node may have other settings.
 func TestClusterUpgrade(t *testing.T) {
 	t.Parallel()
-	restartEach(newCluster(t, axes.Nodes(t)), proctest.Build(t, filepath.Join(release.Previous(t), "cmd/parlor")))
+	c := newCluster(t, axes.Nodes(t))
+	restartEach(c, proctest.Build(t, filepath.Join(release.Previous(t), "cmd/parlor")))
+	n := c.Nodes[0]
+	n.End()
+	setFlag(n, "--history", "500")
+	n.Run()
+	c.WaitStable()
 }
 
 // restartEach starts nodes with one program, and restarts each of them with the program under test.
