@@ -18,19 +18,21 @@ func (c *Config) limits() room.Limits {
 	}
 }
 
-// behaviourOf returns the methods of a behaviour for package room.
-func behaviourOf(v any) (b room.Behaviour) {
+// newBehaviour returns the methods of a new value for package room.
+func (k *Kind) newBehaviour() (b room.Behaviour) {
+	v := k.New()
+	b.Stateless = k.stateless(v)
 	if s, ok := v.(Starter); ok {
 		b.Start = func(t *room.Turn) error { return roomError(s.Start(contextOf(t))) }
 	}
 	if c, ok := v.(BeforeConnecter); ok {
 		b.BeforeConnect = func(t *room.Turn, s *room.Subscriber) error {
-			return roomError(c.BeforeConnect(contextOf(t), subscriberWithData(s)))
+			return roomError(c.BeforeConnect(contextOf(t), newcomer(s)))
 		}
 	}
 	if c, ok := v.(Connecter); ok {
 		b.Connect = func(t *room.Turn, s *room.Subscriber) error {
-			return roomError(c.Connect(contextOf(t), subscriberWithData(s)))
+			return roomError(c.Connect(contextOf(t), newcomer(s)))
 		}
 	}
 	if d, ok := v.(Disconnecter); ok {
@@ -54,6 +56,13 @@ func behaviourOf(v any) (b room.Behaviour) {
 	}
 	if r, ok := v.(WorkResumer); ok {
 		b.Resume = func(t *room.Turn, work string) error { return roomError(r.ResumeWork(contextOf(t), work)) }
+	}
+	if a, ok := v.(CallAnswerer); ok {
+		b.Answered = func(t *room.Turn, c *rpc.Call, reply *rpc.Reply, err error) error {
+			answer := CallAnswer{Name: c.Lasting, Room: c.Room.Key()}
+			answer.Response, answer.Err = responseOf(reply, err)
+			return roomError(a.CallAnswered(contextOf(t), answer))
+		}
 	}
 	if f, ok := v.(Fetcher); ok {
 		b.Fetch = func(t *room.Turn, w http.ResponseWriter, r *http.Request) error {

@@ -91,6 +91,8 @@ type SubscribeRequest struct {
 	Replay         int                   // how many old messages a client without a last event id gets; negative for all
 	Client         string                // the id that the client has chosen; may be empty
 	User           string                // the user, from the token; at most MaxUserLen bytes; may be empty
+	Query          string                // as in Subscriber
+	Claims         Value                 // likewise
 	Only           bool                  // the older streams of the user end, at all nodes; needs User
 	Presence       bool                  // the stream is told who is on the rooms
 	Expires        time.Time             // when the stream is closed; it is told half a minute before; zero for never

@@ -103,6 +103,9 @@ func (s *System) ask(ctx context.Context, m *rpc.Request) (answer *rpc.Answer, e
 	}
 	if s.cluster == nil {
 		answer, err = s.askOnce(ctx, s.cfg.Node, room, m, nil, new(attempts))
+		if errors.Is(err, rpc.ErrNotOwner) { // the room is being restarted
+			err = ErrUnavailable
+		}
 	} else if err = s.checkWaiting(ctx, room); err == nil {
 		addRetryID(m)
 		answer, err = s.askOwners(ctx, room, m)

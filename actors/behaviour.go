@@ -7,22 +7,26 @@ import (
 )
 
 // A behaviour is the code of a room: a value that Kind.New returns, with any of the methods below
-// and ResumeWork (see WorkResumer). Where a method is missing, the room does what rooms of the
+// and those of WorkResumer and CallAnswerer.
+// Where a method is missing, the room does what rooms of the
 // default kind do: it passes messages on as they are, and answers requests with 404.
 //
-// Calls of one behaviour never overlap, so its fields need no lock. The fields last until the room
-// sleeps, moves to another node or fails. What has to last longer belongs in Context.Storage.
+// Calls of one behaviour never overlap, so its fields need no lock. What has to last longer than the value
+// belongs in Context.Storage.
 //
 // Each call is a turn. What it stores, the alarms that it sets and the messages that it broadcasts
 // are committed together. Events, answers and calls to other rooms leave the room after the commit,
 // and never before.
 //
-// A call that returns an error changes nothing in storage and sends nothing. What it has changed in
-// fields must not last either, so the next call gets a new behaviour, from New and Start. There are
-// two exceptions. After an error of Refuse, the behaviour stays if the call had stored and sent
-// nothing; then its changes to fields last, too. And while the room holds answers back
-// (Context.Hold), or waits for answers of other rooms, the behaviour stays until it has dealt with
-// them.
+// A room has one value at a time, made by New and Start when the room wakes and whenever the last one was
+// discarded. The value is discarded when the room sleeps or gets another owner, and after a call that
+// fails, because nothing that such a call did may last. Then its work is cancelled and resumed by the next
+// value, the answers to its calls of other rooms are dropped unless the calls are lasting, and requests that
+// it holds back are passed to the next value if they have done nothing but wait; the outcome of the others
+// is unknown to their clients.
+//
+// Two failures do not discard the value, if the call had stored and sent nothing: an error of Refuse, and
+// the error of a step of work. A value without fields is never discarded for an error.
 //
 // A call that panics, or takes longer than Kind.Limit, ends the room on this node. Whoever waits
 // for an answer that was held back does not learn the outcome. The next request starts the room
@@ -30,8 +34,11 @@ import (
 // process, as in any Go program.
 
 // Starter is a behaviour that prepares itself. Start runs before any other call, whenever New has
-// returned a new value. What it stores is committed, alone or with the call that follows. If Start
-// fails, the requests that wait are refused with ErrNotStarted, and the next request tries again.
+// returned a new value. If Start fails, the requests that wait are refused with ErrNotStarted, and the next
+// request tries again.
+//
+// Start may set alarms each time. That does not put off an alarm that is due or being retried, and a
+// repeating alarm that is set for one interval from now keeps its time.
 type Starter interface {
 	Start(ctx *Context) error
 }
@@ -53,7 +60,8 @@ type BeforeConnecter interface {
 //
 // If the error is one of Refuse, the stream is closed: its last event is "refused", with data
 // {"room","error","message"}, and an EventSource does not connect again for an hour. The stream has
-// got the room's history by then. To keep messages from a client, refuse it in BeforeConnect.
+// got the room's history by then, and Disconnect is not called for it.
+// To keep messages from a client, refuse it in BeforeConnect.
 type Connecter interface {
 	Connect(ctx *Context, s Subscriber) error
 }
@@ -128,7 +136,7 @@ const (
 	MaxStorageValue = 128 << 10 // bytes of a stored value
 	MaxStorageBatch = 128       // keys in one call to storage
 	MaxBroadcast    = 65_000    // bytes of a message without its timestamp, unless Config.MaxMessage is set
-	MaxBroadcasts   = 128       // messages of one turn
+	MaxBroadcasts   = 128       // messages of one turn; of other events, one more for each listener
 	MaxCalls        = 128       // calls of one room to others that are not answered yet
 	MaxCallChain    = 100       // rooms that call each other in a chain
 	MaxAnswer       = 1 << 20   // bytes of an answer to a request

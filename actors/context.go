@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
+	"strings"
 	"sync/atomic"
 
 	"github.com/parlor-sse/parlor/actors/internal/hub"
@@ -25,11 +27,25 @@ type Context struct {
 	context.Context
 	turn    *room.Turn
 	failure atomic.Pointer[error] // that a handler of a Fetch has given
+	answer  *HeldJSON             // of the handler of JSON that is running; nil for none
 }
 
 // Name returns the name of the room. For a room that was created without a name it is the room's
 // id.
 func (c *Context) Name() string { return c.turn.Room().Name }
+
+// Text returns the text that RoomFor has made the room's name of: "Team 7" in the room Team~207. If the text
+// was too long for a name, or the name was not made so, Text returns the name.
+func (c *Context) Text() string {
+	name := c.Name()
+	if text, err := url.PathUnescape(strings.ReplaceAll(name, "~", "%")); err == nil && RoomFor(text) == name {
+		return text
+	}
+	if name == RoomFor("") {
+		return ""
+	}
+	return name
+}
 
 // Kind returns the name of the room's kind.
 func (c *Context) Kind() string { return c.turn.Room().Kind }

@@ -94,6 +94,8 @@ var (
 	ErrWorkSize = room.ErrWorkSize
 	// ErrBadAlarm means that an alarm can't have this name or this interval.
 	ErrBadAlarm = errors.New("malformed alarm")
+	// ErrNoCallAnswered means that a behaviour without the method of CallAnswerer makes a lasting call.
+	ErrNoCallAnswered = room.ErrNoCallAnswered
 	// ErrNoAlarm means that the behaviour has no method Alarm.
 	ErrNoAlarm = errors.New("behaviour has no Alarm method")
 )

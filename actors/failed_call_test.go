@@ -103,14 +103,14 @@ func TestFailedCallLeavesNoFields(t *testing.T) {
 	}
 }
 
-// TestFailedCallLeavesOthersAlone lets a call fail while an answer is held back. The behaviour that
-// holds it back must still give it.
+// TestFailedCallLeavesOthersAlone lets a call fail while an answer is held back. The next value
+// must get that request, and give the answer without what the failed call did.
 func TestFailedCallLeavesOthersAlone(t *testing.T) {
 	var starts atomic.Int32
 	b := open(t, memory(t, 10), with(actors.Kind{Name: testKind, New: func() any { return &purse{starts: &starts} }}))
 	var waiting sync.WaitGroup
 	waiting.Go(func() {
-		if r, err := b.ask("a", "/wait"); err != nil || string(r.Body) != "1" {
+		if r, err := b.ask("a", "/wait"); err != nil || string(r.Body) != "0" {
 			t.Errorf("held back, then answered %s, %v", r.Body, err)
 		}
 	})

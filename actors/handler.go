@@ -52,8 +52,8 @@ func (c *Context) Fail(err error) {
 }
 
 // JSON returns a handler for Fetch that reads the body of a request as a Question, and sends an
-// Answer, both as JSON. If answer returns an error, it is the error of Fetch. Ask sends such a
-// request from another room.
+// Answer, both as JSON. If answer returns an error, it is the error of Fetch. With HoldJSON, a later call
+// gives the answer. Ask sends such a request from another room.
 func JSON[Question, Answer any](answer func(ctx *Context, q Question) (Answer, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := FromRequest(r)
@@ -66,14 +66,54 @@ func JSON[Question, Answer any](answer func(ctx *Context, q Question) (Answer, e
 			ctx.Fail(Refuse(http.StatusBadRequest, "bad_json", fmt.Sprintf("The body is not the JSON that is wanted here: %v.", err)))
 			return
 		}
+		ctx.answer = &HeldJSON{w: w}
 		a, err := answer(ctx, q)
-		if err != nil {
-			ctx.Fail(err)
-			return
+		if err == nil && !ctx.answer.held {
+			err = ctx.answer.write(a)
 		}
-		w.Header().Set("Content-Type", "application/json")
-		ctx.Fail(json.NewEncoder(w).Encode(a))
+		ctx.Fail(err)
 	})
+}
+
+// HeldJSON is the answer of a handler of JSON that a later call gives.
+type HeldJSON struct {
+	w    http.ResponseWriter
+	held bool
+}
+
+// HoldJSON is Context.Hold for the function of a handler of JSON, whose own Answer is then ignored. Anywhere
+// else, the error is ErrNotHeld.
+func (c *Context) HoldJSON() (*HeldJSON, error) {
+	if c.answer == nil {
+		return nil, ErrNotHeld
+	}
+	if err := c.Hold(c.answer.w); err != nil {
+		return nil, err
+	}
+	c.answer.held = true
+	return c.answer, nil
+}
+
+// Answer sends a value as JSON when the call of ctx is committed. If the value is a *Refusal, the client gets
+// its status and error. Errors are those of Context.Answer, and of encoding the value.
+func (h *HeldJSON) Answer(ctx *Context, a any) error {
+	if err := ctx.turn.Rewrite(h.w); err != nil { // an earlier call that failed may have written to it
+		return err
+	}
+	if no, refused := a.(*Refusal); refused {
+		reply := Refuse(no.Status, no.Code, no.Message).reply()
+		h.w.WriteHeader(reply.Status)
+		a = json.RawMessage(reply.Body)
+	}
+	if err := h.write(a); err != nil {
+		return err
+	}
+	return ctx.Answer(h.w)
+}
+
+func (h *HeldJSON) write(a any) error {
+	h.w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(h.w).Encode(a)
 }
 
 // Ask sends a question to a path of another room, as a POST with JSON, and calls then with the
@@ -83,15 +123,13 @@ func JSON[Question, Answer any](answer func(ctx *Context, q Question) (Answer, e
 //	actors.Ask(ctx.Room("account", "anna"), "/withdraw", Withdraw{Amount: 10},
 //		func(ctx *actors.Context, left Balance, err error) { … })
 func Ask[Question, Answer any](to *Stub, path string, q Question, then func(ctx *Context, a Answer, err error)) error {
-	body, err := json.Marshal(q)
+	r, err := questionOf(path, q)
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrBadCall, err)
+		return err
 	}
-	r, err := http.NewRequest(http.MethodPost, path, bytes.NewReader(body))
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrBadCall, err)
+	if then == nil {
+		return to.Fetch(r, nil)
 	}
-	r.Header.Set("Content-Type", "application/json")
 	return to.Fetch(r, func(ctx *Context, res *http.Response, err error) {
 		var a Answer
 		if err == nil {
@@ -99,6 +137,20 @@ func Ask[Question, Answer any](to *Stub, path string, q Question, then func(ctx 
 		}
 		then(ctx, a, err)
 	})
+}
+
+// questionOf returns a POST with JSON.
+func questionOf(path string, q any) (*http.Request, error) {
+	body, err := json.Marshal(q)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadCall, err)
+	}
+	r, err := http.NewRequest(http.MethodPost, path, bytes.NewReader(body))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadCall, err)
+	}
+	r.Header.Set("Content-Type", "application/json")
+	return r, nil
 }
 
 // errNoJSON reports an answer that is not the JSON that was wanted.

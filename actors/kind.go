@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,7 +21,7 @@ type Kind struct {
 	//
 	//	New: func() any { return new(Counter) }
 	//
-	// New is called when a room wakes up, and after a call that failed. It may be called from any
+	// New is called when a room wakes up, and when its value was discarded. It may be called from any
 	// goroutine. It must not block, and must return another pointer each time, because each room
 	// has fields of its own. What takes time belongs in Start.
 	//
@@ -30,10 +29,11 @@ type Kind struct {
 	// if one of them has the wrong parameters or results.
 	New func() any
 
-	Update  time.Duration // interval at which Update is called while somebody listens; 0 for never
-	Private bool          // only the program and other rooms can reach the rooms, and clients cannot
-	Unnamed bool          // updates have no event name, so that EventSource calls onmessage
-	History int           // how many messages a room keeps, at most MaxHistory; 0 for Config.History
+	Update    time.Duration // interval at which Update is called while somebody listens; 0 for never
+	Private   bool          // only the program and other rooms can reach the rooms, and clients cannot
+	NoPublish bool          // clients can't publish to the rooms; without this and a method Publish, they can send any event
+	Unnamed   bool          // updates have no event name, so that EventSource calls onmessage
+	History   int           // how many messages a room keeps, at most MaxHistory; 0 for Config.History
 
 	HistoryBytes int           // how many bytes these messages may have; 0 for any number
 	HistoryAge   time.Duration // how old they may be when they are sent to a new stream; 0 for any age
@@ -49,6 +49,14 @@ type Kind struct {
 	DeleteWhenEmpty bool
 
 	behaviour reflect.Type // type of what New returns; set by validate
+	sample    any          // a value that New has returned; likewise
+}
+
+// stateless reports whether a value of the kind is as good as a new one: it has no fields, or New returns the
+// same each time.
+func (k *Kind) stateless(v any) bool {
+	value := reflect.ValueOf(v)
+	return !value.IsValid() || value.Kind() == reflect.Pointer && value.Type().Elem().Size() == 0 || value.Comparable() && v == k.sample
 }
 
 // implements reports whether the kind's behaviour implements the interface T.
@@ -144,6 +152,7 @@ func (k *Kind) inspect() (t reflect.Type, err error) {
 	if t == nil || t.Kind() == reflect.Pointer && reflect.ValueOf(behaviour).IsNil() {
 		return nil, complain("New returned nil; it has to make a value with the methods of the room, as func() any { return new(Counter) } does. For rooms without code of their own it may return struct{}{}")
 	}
+	k.sample = behaviour
 	var errs []error
 	for _, want := range behaviourMethods {
 		name := want.Method(0).Name
@@ -182,20 +191,17 @@ func signature(name string, t reflect.Type, skip int) string {
 // warnOfNames logs methods whose names only resemble one that rooms call, such as OnPublish. They
 // may be helpers, so this is not an error.
 func warnOfNames(log *slog.Logger, k *Kind) {
-	for _, want := range behaviourMethods {
-		name := want.Method(0).Name
-		if k.behaviour.Implements(want) {
-			continue
+	for m := range k.behaviour.Methods() {
+		var meant reflect.Type // of the methods whose names are in this one, that with the longest
+		for _, want := range behaviourMethods {
+			name := want.Method(0).Name
+			like := strings.Contains(strings.ToLower(m.Name), strings.ToLower(name)) && signature("", m.Type, 1) == signature("", want.Method(0).Type, 0)
+			if like && (meant == nil || len(name) > len(meant.Method(0).Name)) {
+				meant = want
+			}
 		}
-		right := signature("", want.Method(0).Type, 0)
-		for i := range k.behaviour.NumMethod() {
-			m := k.behaviour.Method(i)
-			if slices.ContainsFunc(behaviourMethods, func(t reflect.Type) bool { return t.Method(0).Name == m.Name }) {
-				continue // Disconnect is no misspelt Connect
-			}
-			if strings.Contains(strings.ToLower(m.Name), strings.ToLower(name)) && signature("", m.Type, 1) == right {
-				log.Warn("rooms do not call this method: did you mean the other name?", "kind", k.Name, "method", m.Name, "called", name)
-			}
+		if meant != nil && !k.behaviour.Implements(meant) {
+			log.Warn("rooms do not call this method: did you mean the other name?", "kind", k.Name, "method", m.Name, "called", meant.Method(0).Name)
 		}
 	}
 }

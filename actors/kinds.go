@@ -33,8 +33,8 @@ func (s *System) roomKinds() map[string]*room.Kind {
 	all := make(map[string]*room.Kind, len(s.kinds))
 	for name, k := range s.kinds {
 		all[name] = &room.Kind{
-			Name: name, Private: k.Private, Unnamed: k.Unnamed, Alarms: implements[Alarmer](k), Update: k.Update,
-			Keep: s.keep(name), Storage: k.Storage, Limit: k.Limit, New: func() room.Behaviour { return behaviourOf(k.New()) },
+			Name: name, Private: k.Private, Unnamed: k.Unnamed, Stores: implements[Alarmer](k) || implements[CallAnswerer](k), Update: k.Update,
+			Keep: s.keep(name), Storage: k.Storage, Limit: k.Limit, New: k.newBehaviour,
 			DeleteWhenEmpty: k.DeleteWhenEmpty,
 		}
 		if k.Lifetime > 0 {
@@ -90,6 +90,11 @@ func (s *System) HasKind(kind string) bool {
 func (s *System) Reachable(kind string) bool {
 	k := s.kinds[kind]
 	return k != nil && !k.Private
+}
+
+// TakesMessages reports whether clients may publish to rooms of this kind. It never blocks.
+func (s *System) TakesMessages(kind string) bool {
+	return s.Reachable(kind) && !s.kinds[kind].NoPublish
 }
 
 // Kinds returns the names of the kinds that clients can reach, sorted. It never blocks.

@@ -17,14 +17,13 @@ import (
 // answer to the one before.
 //
 // If the other room moves meanwhile, the call is sent again, and done once. If this room ends (it
-// moves, its node dies, or a call panics), the call may have been done or not, and the answer is
-// lost.
+// moves, its node dies, or a call panics), the call may have been done or not. The answer is lost then, and
+// also if the value that made the call was discarded.
 //
-// A call that Alarm makes is always done. It is stored with the commit, and sent until the other
-// room has answered, also by the next owner of this room. Without an Idempotency-Key of its own it
-// gets one that the other room remembers for some minutes. If this room has ended when the answer
-// comes, nobody is told. So an Alarm that needs the answer sets another alarm before the call, and
-// removes it when the answer is there.
+// A lasting call (FetchLasting) is always done, and its answer always arrives. A call that Alarm or
+// CallAnswered makes is always done, too. These calls are stored with the commit, and sent for up to five
+// days until the other room has answered, also by the next owner of this room. Without an Idempotency-Key of
+// their own they get one that the other room remembers for some minutes.
 type Stub struct {
 	turn *room.Turn
 	room persistence.RoomKey
@@ -39,14 +38,7 @@ type Stub struct {
 // ErrOverloaded if MaxCalls are not answered yet, and ErrTurnSize if an Alarm makes calls of more
 // than 31 MiB.
 func (s *Stub) Fetch(r *http.Request, then func(ctx *Context, res *http.Response, err error)) error {
-	if _, err := ParseRoom(s.room.Name); err != nil {
-		return err
-	}
-	c, err := callOf(r)
-	if err != nil {
-		return err
-	}
-	m, err := c.message()
+	m, err := s.message(r)
 	if err != nil {
 		return err
 	}
@@ -54,16 +46,33 @@ func (s *Stub) Fetch(r *http.Request, then func(ctx *Context, res *http.Response
 		return s.turn.Call(s.room, m, nil)
 	}
 	return s.turn.Call(s.room, m, func(t *room.Turn, answer *rpc.Reply, err error) {
-		reply := replyOf(answer)
-		if no := refusalIn(publicError(err)); no != nil {
-			reply, err = no.reply(), nil
-		}
-		var res *http.Response
-		if err == nil {
-			res = reply.response()
-		}
+		res, err := responseOf(answer, err)
 		then(contextOf(t), res, err)
 	})
+}
+
+// message returns the request as it is sent to the other room.
+func (s *Stub) message(r *http.Request) (*rpc.Call, error) {
+	if _, err := ParseRoom(s.room.Name); err != nil {
+		return nil, err
+	}
+	c, err := callOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return c.message()
+}
+
+// responseOf returns the outcome of a call as the caller's code gets it. A refusal is an answer.
+func responseOf(answer *rpc.Reply, err error) (*http.Response, error) {
+	reply := replyOf(answer)
+	if no := refusalIn(publicError(err)); no != nil {
+		reply, err = no.reply(), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return reply.response(), nil
 }
 
 // headerKey is the header for requests that must be done once.

@@ -2,6 +2,7 @@ package actors
 
 import (
 	"encoding/json"
+	"net/url"
 	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/hub"
@@ -17,6 +18,16 @@ type Subscriber struct {
 	Since  time.Time `json:"since"`            // when the stream began
 
 	Data Value `json:"data,omitempty"` // what Context.SetData has set
+
+	// Only BeforeConnect and Connect get these. Keep what later calls need with Context.SetData.
+	Query  string `json:"-"` // the query of the request, without tokens and tickets; see Param
+	Claims Value  `json:"-"` // all claims of the verified token; empty without one
+}
+
+// Param returns the first value of a parameter in Query, or "".
+func (s Subscriber) Param(name string) string {
+	values, _ := url.ParseQuery(s.Query) // the well-formed parameters are enough
+	return values.Get(name)
 }
 
 // Value is JSON. It can be compared, which a json.RawMessage cannot.
@@ -52,6 +63,15 @@ func subscriberOf(p *hub.Person) Subscriber {
 func subscriberWithData(s *room.Subscriber) Subscriber {
 	subscriber := subscriberOf(&s.Person)
 	subscriber.Data = Value(s.Data)
+	return subscriber
+}
+
+// newcomer returns a subscriber as BeforeConnect and Connect see it.
+func newcomer(s *room.Subscriber) Subscriber {
+	subscriber := subscriberWithData(s)
+	if s.Details != nil {
+		subscriber.Query, subscriber.Claims = s.Details.Query, Value(s.Details.Claims)
+	}
 	return subscriber
 }
 

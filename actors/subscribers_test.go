@@ -82,12 +82,13 @@ func TestConnectRefuses(t *testing.T) {
 	}
 	for mallory.fill() {
 	}
-	if s := <-d.left; s.Client != "mallory" {
-		t.Errorf("%+v has left", s)
-	}
-	d.do(b, "a", func(c *actors.Context) error { return c.Send("hello", 1) })
-	if e := anna.next(); e.Name != "hello" {
+	d.do(b, "a", func(c *actors.Context) error { return c.Send("hello", len(c.Subscribers())) })
+	if e := anna.next(); e.Name != "hello" || string(e.Data) != "1" {
 		t.Errorf("the other stream was sent %s %s", e.Name, e.Data)
+	}
+	anna.conn.Close()
+	if s := <-d.left; s.Client != "anna" {
+		t.Errorf("the code was told that %+v has left", s)
 	}
 }
 

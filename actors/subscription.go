@@ -47,8 +47,12 @@ func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscrip
 	if req.Only {
 		stream.UserRoom = room.OfUser(req.User)
 	}
+	details := &hub.Details{Query: req.Query, Claims: string(req.Claims)}
 	for _, key := range req.Rooms {
-		if err := s.admit(ctx, key, hub.Listener{ID: stream.ID, Client: req.Client, User: req.User}); err != nil {
+		if implements[Connecter](s.kinds[key.Kind]) {
+			stream.Details = details
+		}
+		if err := s.admit(ctx, key, hub.Listener{ID: stream.ID, Client: req.Client, User: req.User, Details: details}); err != nil {
 			return nil, err
 		}
 	}
@@ -62,7 +66,13 @@ func (s *System) Subscribe(ctx context.Context, req SubscribeRequest) (*Subscrip
 // Admit returns an error if the room's BeforeConnect does not let this user read the room. Call it
 // before you show a client what History or Subscribers return. Subscribe does so by itself.
 func (s *System) Admit(ctx context.Context, room persistence.RoomKey, user string) error {
-	return s.admit(ctx, room, hub.Listener{ID: s.streamIDs.Add(1), User: user})
+	return s.AdmitSubscriber(ctx, room, Subscriber{User: user})
+}
+
+// AdmitSubscriber is Admit for a client whose Query and Claims are known, too.
+func (s *System) AdmitSubscriber(ctx context.Context, room persistence.RoomKey, who Subscriber) error {
+	details := &hub.Details{Query: who.Query, Claims: string(who.Claims)}
+	return s.admit(ctx, room, hub.Listener{ID: s.streamIDs.Add(1), User: who.User, Details: details})
 }
 
 func (s *System) admit(ctx context.Context, room persistence.RoomKey, who hub.Listener) error {
@@ -70,7 +80,7 @@ func (s *System) admit(ctx context.Context, room persistence.RoomKey, who hub.Li
 		return nil
 	}
 	who.Since = time.Now().UnixMilli()
-	m := &rpc.Admit{Subscriber: rpc.SubscriberOf(&hub.Person{Listener: who, Node: s.cfg.Node})}
+	m := &rpc.Admit{Subscriber: rpc.NewcomerOf(&hub.Person{Listener: who, Node: s.cfg.Node})}
 	_, err := s.read(ctx, &rpc.Request{Room: rpc.KeyOf(room), Kind: &rpc.Request_Admit{Admit: m}})
 	if errors.Is(err, rpc.ErrBadCall) { // the owner runs an older release, until it is updated
 		return ErrUnavailable

@@ -2,6 +2,7 @@ package httpfront
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -96,8 +97,13 @@ func (s *streamAPI) open(rq *request, read func() (actors.SubscribeRequest, erro
 	return s.subscribe(rq, s.applyClaims(rq, req))
 }
 
-// applyClaims assigns the stream to the token's user, and lets it end when the token expires.
+// applyClaims assigns the stream to the token's user, and lets it end when the token expires. Rooms with
+// code learn its query and claims.
 func (s *streamAPI) applyClaims(rq *request, req actors.SubscribeRequest) actors.SubscribeRequest {
+	if slices.ContainsFunc(req.Rooms, hasCode) {
+		who := rq.subscriber()
+		req.Query, req.Claims = cmp.Or(req.Query, who.Query), cmp.Or(req.Claims, who.Claims)
+	}
 	if rq.claims == nil {
 		return req
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	urlpath "path"
 	"slices"
 	"strings"
 
@@ -56,7 +57,29 @@ func (a *roomAPI) call(rq *request, c actors.Call, check func(persistence.RoomKe
 	if err != nil {
 		return attemptError{err: err, call: true, keyed: c.Key != ""}
 	}
-	return rq.answerReply(reply)
+	return rq.answerReply(rq.redirectInRoom(c.Target, reply))
+}
+
+// redirectInRoom keeps the client in the room if an http.ServeMux redirects it to the proper form of its path.
+// The mux does not know the part of the URL that leads to the room. Any other redirect is the code's own.
+func (rq *request) redirectInRoom(target string, reply actors.Reply) actors.Reply {
+	if reply.Status != http.StatusMovedPermanently && reply.Status != http.StatusTemporaryRedirect {
+		return reply
+	}
+	asked, _, _ := strings.Cut(target, "?")
+	to, _, _ := strings.Cut(reply.Header.Get("Location"), "?")
+	if proper := urlpath.Clean(asked); to == asked || to != proper && to != proper+"/" {
+		return reply
+	}
+	prefix, ok := strings.CutSuffix(string(rq.target.path), asked)
+	if !ok || !strings.HasSuffix(prefix, "/fetch") {
+		return reply
+	}
+	if len(rq.target.query) > 0 {
+		to += "?" + string(rq.target.query)
+	}
+	reply.Header, reply.Body = http.Header{"Location": {prefix + to}}, nil
+	return reply
 }
 
 // fetchCall returns the request for the room. Its path is what follows /fetch.

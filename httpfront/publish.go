@@ -32,6 +32,8 @@ func (a *roomAPI) broadcast(rq *request) error {
 	var ctx context.Context
 	if p.Room.Kind == actors.DefaultKind {
 		ctx = a.rooms.shared.Context()
+	} else if !a.rooms.takesMessages(p.Room.Kind) {
+		return errForbidden.withMessage("Clients can't publish to rooms of this kind.")
 	} else { // the room has code that looks at the message
 		var cancel context.CancelFunc
 		ctx, cancel = a.rooms.withTimeout(a.rooms.callLimit(p.Room.Kind))

@@ -75,7 +75,7 @@ func (a *roomAPI) room(ctx context.Context, rq *request, room persistence.RoomKe
 
 // history answers with the messages that a room keeps, oldest first.
 func (a *roomAPI) history(ctx context.Context, rq *request, room persistence.RoomKey) error {
-	if err := a.rooms.admit(ctx, room, rq.user()); err != nil {
+	if err := a.rooms.admit(ctx, room, rq.subscriber()); err != nil {
 		return err
 	}
 	body, err := readInMemory(a.limits.guard, func() ([]byte, int, error) {
@@ -174,7 +174,7 @@ const maxListed = 1000
 
 // subscribers answers with the streams of a room.
 func (a *roomAPI) subscribers(ctx context.Context, rq *request, room persistence.RoomKey) error {
-	if err := a.rooms.admit(ctx, room, rq.user()); err != nil {
+	if err := a.rooms.admit(ctx, room, rq.subscriber()); err != nil {
 		return err
 	}
 	list, total, err := a.rooms.Subscribers(ctx, room)

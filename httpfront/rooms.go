@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -172,9 +173,37 @@ type admitter interface {
 }
 
 // admit asks the room's own code whether the user may see what a stream would show.
-func (rc *roomClient) admit(ctx context.Context, room persistence.RoomKey, user string) error {
-	if rooms, ok := rc.Rooms.(admitter); ok {
-		return rooms.Admit(ctx, room, user)
+func (rc *roomClient) admit(ctx context.Context, room persistence.RoomKey, who actors.Subscriber) error {
+	switch rooms := rc.Rooms.(type) {
+	case interface {
+		AdmitSubscriber(context.Context, persistence.RoomKey, actors.Subscriber) error
+	}:
+		return rooms.AdmitSubscriber(ctx, room, who)
+	case admitter:
+		return rooms.Admit(ctx, room, who.User)
 	}
 	return nil
+}
+
+func hasCode(room persistence.RoomKey) bool { return room.Kind != actors.DefaultKind }
+
+// subscriber returns the client as the code of a room sees it, which is without its token or ticket.
+func (rq *request) subscriber() actors.Subscriber {
+	query := url.Values{}
+	for _, p := range rq.query {
+		if !isCredentialParam(p.key) {
+			query.Add(p.key, p.value)
+		}
+	}
+	who := actors.Subscriber{User: rq.user(), Query: query.Encode()}
+	if rq.claims != nil {
+		who.Claims = actors.Value(rq.claims.Payload)
+	}
+	return who
+}
+
+// takesMessages reports whether clients may publish to rooms of a kind that they can reach.
+func (rc *roomClient) takesMessages(kind string) bool {
+	rooms, ok := rc.Rooms.(interface{ TakesMessages(string) bool })
+	return !ok || rooms.TakesMessages(kind)
 }

@@ -24,8 +24,10 @@ package actorstest
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"strings"
@@ -115,16 +117,72 @@ func (w logWriter) Write(line []byte) (int, error) {
 type Room struct {
 	Node *Node
 	Key  persistence.RoomKey
+
+	client *client // set by As, With and WithQuery; nil for a client without any of that
 }
+
+// client says who uses a room.
+type client struct {
+	user, query string
+	claims      actors.Value
+	header      http.Header
+}
+
+// changed returns the same room for another client.
+func (r *Room) changed(change func(*client)) *Room {
+	c := r.who()
+	c.header = c.header.Clone()
+	change(&c)
+	return &Room{Node: r.Node, Key: r.Key, client: &c}
+}
+
+func (r *Room) who() client {
+	if r.client == nil {
+		return client{header: http.Header{}}
+	}
+	return *r.client
+}
+
+// As returns the room as a user with a token reaches it. Claims are the token's other claims; they may be nil.
+func (r *Room) As(user string, claims map[string]any) *Room {
+	r.Node.t.Helper()
+	all := map[string]any{"sub": user}
+	maps.Copy(all, claims)
+	payload, err := json.Marshal(all)
+	if err != nil {
+		r.Node.t.Fatalf("claims of %s: %v", user, err)
+	}
+	return r.changed(func(c *client) {
+		c.user, c.claims = user, actors.Value(payload)
+		c.header.Set("Parlor-User", user)
+	})
+}
+
+// With returns the room for a client whose requests have this header. Idempotency-Key also applies to Publish.
+func (r *Room) With(name, value string) *Room {
+	return r.changed(func(c *client) { c.header.Set(name, value) })
+}
+
+// WithQuery returns the room for a client whose streams have this query, such as "seat=7".
+func (r *Room) WithQuery(query string) *Room {
+	return r.changed(func(c *client) { c.query = query })
+}
+
+const headerKey = "Idempotency-Key"
 
 // Room returns a room. It need not exist yet.
 func (n *Node) Room(kind, name string) *Room {
-	return &Room{n, persistence.RoomKey{Kind: kind, Name: name}}
+	return &Room{Node: n, Key: persistence.RoomKey{Kind: kind, Name: name}}
 }
 
 // Call sends a request to the Fetch of the room and returns the answer.
 func (r *Room) Call(method, target, body string) (actors.Reply, error) {
-	return r.Node.Call(context.Background(), actors.Call{Room: r.Key, Method: method, Target: target, Body: []byte(body)})
+	c := r.who()
+	call := actors.Call{
+		Room: r.Key, Method: method, Target: target, Header: c.header.Clone(), Body: []byte(body), Key: c.header.Get(headerKey), KeyOwner: c.user,
+	}
+	call.Header.Del(headerKey)
+	return r.Node.Call(context.Background(), call)
 }
 
 // Get sends a GET and returns the body of the answer, without white space around it. If the room
@@ -158,7 +216,13 @@ func (r *Room) Publish(event, message string) (actors.Receipt, error) {
 	if err != nil {
 		return actors.Receipt{}, err
 	}
-	return r.Node.Publish(context.Background(), actors.Publication{Room: r.Key, Event: event, Body: body, Stamped: stamped})
+	if r.Node.Reachable(r.Key.Kind) && !r.Node.TakesMessages(r.Key.Kind) {
+		return actors.Receipt{}, actors.Refuse(http.StatusForbidden, "forbidden", "Clients can't publish to rooms of this kind.")
+	}
+	c := r.who()
+	return r.Node.Publish(context.Background(), actors.Publication{
+		Room: r.Key, Event: event, Body: body, Stamped: stamped, Publisher: c.user, Key: c.header.Get(headerKey), KeyOwner: c.user,
+	})
 }
 
 // Stored returns what the code of the room has stored, by key.
@@ -219,6 +283,8 @@ func (r *Room) Replay() *Stream {
 func (r *Room) connect(req actors.SubscribeRequest) *Stream {
 	r.Node.t.Helper()
 	req.Rooms, req.Greeting = []persistence.RoomKey{r.Key}, []byte(":\n")
+	c := r.who()
+	req.User, req.Query, req.Claims = c.user, c.query, c.claims
 	here, there := net.Pipe()
 	r.Node.streams = append(r.Node.streams, here)
 	s := &Stream{conn: here, events: make(chan string, maxUnread)}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/parlor-sse/parlor/persistence"
 )
@@ -11,7 +12,8 @@ import (
 // with the turn that makes it, and deleted when it is answered. The room itself makes the call. The
 // outbox only stores it, and makes sure that the room's next owner wakes for it.
 type Call struct {
-	Data []byte // as rpc.StoreCall returns it; only read when the call is stored
+	Data  []byte    // as rpc.StoreCall returns it; only read when the call is stored
+	Since time.Time // when it was stored
 
 	first uint64 // seq of its first part
 	parts int    // how many are stored
@@ -31,7 +33,7 @@ const (
 // parts splits the turn's calls into the parts that are stored.
 func (t *Turn) parts() (parts []persistence.Record) {
 	for _, c := range t.Calls {
-		c.first, c.parts = t.Number<<callShift+uint64(len(parts)), 0
+		c.first, c.parts, c.Since = t.Number<<callShift+uint64(len(parts)), 0, time.UnixMilli(t.Now)
 		for b := c.Data; len(b) > 0; c.parts++ {
 			n, event := min(len(b), PartBytes), eventPart
 			if n == len(b) {
@@ -66,7 +68,7 @@ func (o *Outbox) Unanswered() (calls []*Call) {
 	c := new(Call)
 	for _, r := range o.calls.records {
 		if c.parts == 0 {
-			c.first = r.Seq
+			c.first, c.Since = r.Seq, time.UnixMilli(r.Time)
 		}
 		c.Data = append(c.Data, r.Data...)
 		if c.parts++; r.Event == eventCall {

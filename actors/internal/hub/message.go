@@ -104,6 +104,14 @@ type Listener struct {
 	Client string // the client's own id; may be empty
 	User   string // the subject of the token; may be empty
 	Since  int64  // Unix milliseconds
+
+	Details *Details // nil unless the room's code is told about new streams
+}
+
+// Details are what the code of a room learns about a stream when it opens.
+type Details struct {
+	Query  string // of the request
+	Claims string // of the token, as JSON
 }
 
 // Person is a Listener at any node.

@@ -23,6 +23,7 @@ type Request struct {
 	Resume         bool                  // the client sent a last event id, valid or not
 	Replay         int                   // messages for a client without such an id; negative: all
 	Client, User   string                // as in Listener
+	Details        *Details              // likewise
 	UserRoom       persistence.RoomKey   // the room that ends the user's older streams; zero for none
 	Presence       bool                  // the stream gets presence events
 	Expires        time.Time             // end of the stream, with a notice before; zero: never
@@ -96,7 +97,7 @@ func (hs *Hubs) beginStream(ctx context.Context, rooms []*hub, req *Request) (*P
 	return &PendingStream{
 		session: &session{
 			feed: f, closed: req.Closed,
-			subscriber: Listener{ID: req.ID, Client: req.Client, User: req.User, Since: time.Now().UnixMilli()},
+			subscriber: Listener{ID: req.ID, Client: req.Client, User: req.User, Since: time.Now().UnixMilli(), Details: req.Details},
 		},
 		opening: f.appendPresence(f.opening(req)), from: f.log.Next(), ttl: req.TTL, expires: req.Expires,
 	}, nil

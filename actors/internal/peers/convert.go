@@ -19,7 +19,7 @@ func hubMessage(room persistence.RoomKey, msg any) *rpc.FromHub {
 	case hub.StreamChanges:
 		joins := make([]*rpc.Subscriber, len(m.Joins))
 		for i, l := range m.Joins {
-			joins[i] = rpc.SubscriberOf(&hub.Person{Listener: *l})
+			joins[i] = rpc.NewcomerOf(&hub.Person{Listener: *l})
 		}
 		f.Kind = &rpc.FromHub_Streams{Streams: &rpc.StreamChanges{
 			Joins: joins, Leaves: m.Leaves, All: m.All, Watch: m.Watch, List: m.List,

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
 )
 
@@ -50,9 +51,10 @@ func (r *room) runDue() {
 	case r.alarmRuns:
 	case r.alarm.At != 0 && r.alarm.At <= now && r.dormant:
 		r.start()
+	case r.alarm.At != 0 && r.alarm.At <= now && r.awaitsWork():
 	case r.alarm.At != 0 && r.alarm.At <= now:
 		r.alarmRuns = true
-		r.begin(r.alarmTask(r.alarm, r.cfg.Limits.AlarmRetries))
+		r.begin(r.alarmTask(r.alarm))
 	case !r.dueTimer.runs():
 		r.setDueTimer()
 	}
@@ -124,6 +126,9 @@ func (t *Turn) SetAlarm(name string, a Alarm) error {
 
 // putAlarm is SetAlarm without its checks.
 func (t *Turn) putAlarm(name string, a Alarm) {
+	if a.Retry == 0 {
+		t.remove(plannedPrefix + name)
+	}
 	all := t.alarms()
 	if delete(all, name); a.At != 0 {
 		all[name] = a
@@ -166,9 +171,36 @@ func (t *Turn) nextAlarm() (name string, a Alarm) {
 	return name, a
 }
 
-// firstAlarmRetry is the time until the first retry of an alarm that failed. It doubles with each
-// further failure.
-const firstAlarmRetry = 2 * time.Second
+// keepAlarms undoes what would keep an alarm from ever being called, after Start, which runs each time that
+// the room wakes. Start can't put off an alarm that is due or being retried, nor make a repeating one begin
+// its interval anew. Before has the alarms as they were when the call began.
+func (t *Turn) keepAlarms(before map[string]Alarm, began time.Time) {
+	if !t.alarmSet {
+		return
+	}
+	for name, now := range t.alarms() {
+		old, was := before[name]
+		anew := old.Every != 0 && now.Every == old.Every && now.At-now.Every >= began.UnixMilli()
+		if was && now.At > old.At && (old.At <= began.UnixMilli() || old.Retry > 0 || anew) {
+			planned, kept := t.run.storage.Get(plannedPrefix + name)
+			if t.putAlarm(name, Alarm{old.Alarm, now.Every}); kept {
+				t.put(plannedPrefix+name, planned)
+			}
+		}
+	}
+}
+
+// plannedPrefix and the name of a repeating alarm that is being retried is where the time is stored for which
+// it was set. Its next calls count from that time.
+const plannedPrefix = ownPrefix + "a"
+
+// planned returns the alarm as it was before it failed.
+func (t *Turn) planned(name string, a Alarm) Alarm {
+	if at := numberIn(t.storage, plannedPrefix+name); at != 0 && a.Retry > 0 {
+		a.At = int64(at)
+	}
+	return a
+}
 
 // next returns the alarm that follows a successful call: the next time of a repeating alarm, or
 // none. Missed times are skipped.
@@ -186,33 +218,39 @@ func (a Alarm) retry(most int, now time.Time) Alarm {
 	if int(a.Retry) >= most {
 		return a.next(now.UnixMilli())
 	}
-	return Alarm{persistence.Alarm{At: now.Add(firstAlarmRetry << a.Retry).UnixMilli(), Retry: a.Retry + 1}, a.Every}
+	return Alarm{persistence.Alarm{At: now.Add(firstPause << a.Retry).UnixMilli(), Retry: a.Retry + 1}, a.Every}
 }
 
-// alarmTask calls the room's code for an alarm, if that is still set by then. Most is the maximum
-// number of retries.
-func (r *room) alarmTask(a persistence.Alarm, most int) *task {
-	// This is committed if the call ends the room. It is computed with a copy, because the storage
-	// itself belongs to the runner.
-	var items []persistence.Item
-	eachItem(r.run.currentStorage(), alarmPrefix, func(name string, value []byte) bool {
-		items = append(items, persistence.Item{Key: alarmPrefix + name, Value: value})
-		return true
-	})
-	after := &Turn{run: r.run, storage: persistence.NewStorage(items), alarm: a}
-	name, due := after.nextAlarm()
-	after.putAlarm(name, due.retry(most, time.Now()))
+// retryAlarm sets the alarm that follows a failed call.
+func (t *Turn) retryAlarm(name string, a Alarm) {
+	planned := t.planned(name, a)
+	next := planned.retry(t.run.cfg.Limits.AlarmRetries, time.Now())
+	if t.putAlarm(name, next); next.Retry > 0 && next.Every != 0 {
+		t.put(plannedPrefix+name, binary.BigEndian.AppendUint64(nil, uint64(planned.At)))
+	}
+}
+
+// alarmTask calls the room's code for an alarm, if that is still set by then.
+func (r *room) alarmTask(a persistence.Alarm) *task {
+	most := r.cfg.Limits.AlarmRetries
 	return &task{
-		name:    "alarm",
-		onCrash: after.change(),
+		name: "alarm",
+		onCrash: func() *persistence.Change {
+			t := &Turn{run: r.run, storage: r.run.currentStorage(), alarm: a}
+			name, due := t.nextAlarm()
+			logAlarm(r.run.log, name, due, most, rpc.ErrFailed)
+			t.retryAlarm(name, due)
+			return t.change()
+		},
 		call: func(t *Turn) error {
 			if t.alarm != a {
 				t.outcome = "stale"
 				return nil
 			}
 			name, due := t.nextAlarm()
-			t.putAlarm(name, due.next(time.Now().UnixMilli()))
-			if name == workAlarm { // it has done its work when the room is awake
+			planned := t.planned(name, due)
+			t.putAlarm(name, planned.next(time.Now().UnixMilli()))
+			if name == workAlarm { // the room is awake, and looks at its work afterwards
 				t.outcome = "done"
 				return nil
 			}
@@ -221,28 +259,26 @@ func (r *room) alarmTask(a persistence.Alarm, most int) *task {
 				return nil
 			}
 			t.durable, t.outcome = true, "done"
-			err := t.call(func() error { return t.run.behaviour.Alarm(t, name, time.UnixMilli(due.At), int(due.Retry)) })
+			err := t.call(func() error { return t.value.Alarm(t, name, time.UnixMilli(planned.At), int(due.Retry)) })
 			if err == nil {
 				return nil
 			}
 			logAlarm(t.run.log, name, due, most, err)
 			t.discard()
-			t.putAlarm(name, due.retry(most, time.Now()))
+			t.retryAlarm(name, due)
 			if t.outcome = "failed"; int(due.Retry) >= most {
 				t.outcome = "given_up"
 			}
 			return nil
 		},
 		after: func(r *room, e taskResult) {
-			if e.crashed {
-				logAlarm(r.run.log, name, due, most, e.err)
-			}
 			if r.alarmRuns = false; r.alarm != a {
 				r.setDueTimer() // another alarm may have become due meanwhile
 			}
 			if e.err == nil {
 				r.cfg.Metrics.Alarms.WithLabelValues(e.turn.outcome).Inc()
 				r.endTurn(e, nil)
+				r.resumeWork()
 			}
 		},
 	}
@@ -255,7 +291,7 @@ func logAlarm(log *slog.Logger, name string, a Alarm, most int, err error) {
 	}
 	switch {
 	case int(a.Retry) < most:
-		log.Warn("alarm of room failed, and is called again", "in", firstAlarmRetry<<a.Retry, "retries_left", most-int(a.Retry), "err", err)
+		log.Warn("alarm of room failed, and is called again", "in", firstPause<<a.Retry, "retries_left", most-int(a.Retry), "err", err)
 	case a.Every > 0:
 		log.Error("alarm of room failed for the last time: it is called again at its next time", "tries", a.Retry+1, "err", err)
 	default:

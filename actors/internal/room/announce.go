@@ -98,6 +98,8 @@ func (a *announcer) hubAttached(node string) { delete(a.missing, node) }
 type Subscriber struct {
 	hub.Person
 	Data []byte // that the code keeps with the stream; nil for none
+
+	refused bool // by Connect; only sinks count the stream
 }
 
 // beforeConnect asks the room's code whether a client may read the room.
@@ -117,25 +119,26 @@ func (r *room) beforeConnect(m message, a *rpc.Admit) {
 	s := &Subscriber{Person: a.Subscriber.Person()}
 	r.submit(&task{
 		name: "before connect", original: m, request: q,
-		call:  func(t *Turn) error { return t.call(func() error { return t.run.behaviour.BeforeConnect(t, s) }) },
+		call:  func(t *Turn) error { return t.call(func() error { return t.value.BeforeConnect(t, s) }) },
 		after: (*room).requestDone,
 	})
 }
 
 // connectTask tells the room's code that a stream has opened. The stream counts as announced even
 // if the code fails, so that the code is not called for it again and again. If the code refuses the
-// stream, it is closed.
+// stream, it is closed, and the code is not told about its end.
 func connectTask(p *hub.Person) *task {
 	s := &Subscriber{Person: *p}
 	item := s.item()
 	return &task{
 		name:    connectCall,
-		onCrash: &persistence.Change{Puts: []persistence.Item{item}},
+		onCrash: func() *persistence.Change { return &persistence.Change{Puts: []persistence.Item{item}} },
 		call: func(t *Turn) error {
 			t.put(item.Key, item.Value)
-			if err := t.callWith(t.run.behaviour.Connect, s); err != nil {
-				t.put(item.Key, item.Value)
-				if no, ok := errors.AsType[*rpc.Refusal](err); ok {
+			if err := t.callWith(t.value.Connect, s); err != nil {
+				no, refused := errors.AsType[*rpc.Refusal](err)
+				t.put(item.Key, (&Subscriber{Person: *p, refused: refused}).item().Value)
+				if refused {
 					to := hub.Target{Node: p.Node, Stream: p.ID}
 					t.out.closes = append(t.out.closes, hub.CloseStreams{To: to, Reason: no.Reason, Message: no.Message})
 				}
@@ -143,7 +146,7 @@ func connectTask(p *hub.Person) *task {
 			t.addEvents(true, p)
 			return nil
 		},
-		after: (*room).announceDone,
+		after: (*room).callDone,
 	}
 }
 
@@ -152,20 +155,20 @@ func disconnectTask(p *hub.Person) *task {
 	key := (&Subscriber{Person: *p}).item().Key
 	return &task{
 		name:    "disconnect",
-		onCrash: &persistence.Change{Deletes: []string{key}},
+		onCrash: func() *persistence.Change { return &persistence.Change{Deletes: []string{key}} },
 		call: func(t *Turn) error {
 			s := t.subscriber(p.Node, p.ID)
 			if s == nil {
 				s = &Subscriber{Person: *p}
 			}
 			t.remove(key)
-			if err := t.callWith(t.run.behaviour.Disconnect, s); err != nil {
+			if !s.refused && t.callWith(t.value.Disconnect, s) != nil {
 				t.remove(key)
 			}
 			t.addEvents(false, p)
 			return nil
 		},
-		after: (*room).announceDone,
+		after: (*room).callDone,
 	}
 }
 
@@ -183,14 +186,6 @@ func (t *Turn) callWith(code func(*Turn, *Subscriber) error, s *Subscriber) erro
 		t.discard()
 	}
 	return err
-}
-
-// announceDone handles the result of connectTask and disconnectTask.
-func (r *room) announceDone(e taskResult) {
-	r.logFailure(e)
-	if e.err == nil {
-		r.endTurn(e, nil)
-	}
 }
 
 // Names of the events about a room that sinks get.
@@ -234,6 +229,9 @@ func (t *Turn) addEvent(name string, p *hub.Person) {
 // the stream began, the user and the data if there are any, and the client.
 func (s *Subscriber) item() persistence.Item {
 	since := uint64(s.Since)
+	if s.refused {
+		since |= wasRefused
+	}
 	var parts []byte
 	if s.User != "" {
 		since |= withUser
@@ -251,10 +249,11 @@ func announcedKey(node string, id uint64) string {
 	return string(binary.BigEndian.AppendUint64([]byte(announcedPrefix+node+"\x00"), id))
 }
 
-// Flags in the time of an item say whether it has a user, and whether it has data.
+// Flags in the time of an item say whether it has a user, whether it has data, and whether it was refused.
 const (
-	withUser = 1 << 63
-	withData = 1 << 62
+	withUser   = 1 << 63
+	withData   = 1 << 62
+	wasRefused = 1 << 61
 )
 
 // decodeAnnounced decodes what item has returned. The key is given without its prefix.
@@ -264,8 +263,8 @@ func decodeAnnounced(key string, value []byte) (s *Subscriber, ok bool) {
 		return nil, false
 	}
 	since, rest := binary.BigEndian.Uint64(value), value[8:]
-	s = new(Subscriber)
-	s.Node, s.ID, s.Since = node, binary.BigEndian.Uint64([]byte(id)), int64(since&^(withUser|withData))
+	s = &Subscriber{refused: since&wasRefused != 0}
+	s.Node, s.ID, s.Since = node, binary.BigEndian.Uint64([]byte(id)), int64(since&^(withUser|withData|wasRefused))
 	part := func() []byte {
 		n, size := binary.Uvarint(rest)
 		if size <= 0 || n > uint64(len(rest)-size) {

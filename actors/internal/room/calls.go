@@ -16,6 +16,7 @@ import (
 type call struct {
 	request *rpc.Call
 	then    func(*Turn, *rpc.Reply, error) // gets the answer, in a turn of its own; may be nil
+	value   *value                         // that then belongs to
 	stored  *delivery.Call                 // of a call that is made even if the owner dies
 }
 
@@ -27,18 +28,24 @@ type calls struct {
 }
 
 // Call sends a request to the code of another room when the turn is committed. Then gets the
-// answer, or an error.
+// answer, or an error. If the call is lasting, the code's method for answers gets that instead.
 func (t *Turn) Call(to persistence.RoomKey, c *rpc.Call, then func(*Turn, *rpc.Reply, error)) error {
 	if t.run.cfg.Kinds[to.Kind] == nil {
 		return fmt.Errorf("%w: %q", rpc.ErrNoKind, to.Kind)
+	}
+	if c.Lasting != "" && t.run.has.Answered == nil {
+		return ErrNoCallAnswered
 	}
 	if err := t.enter(); err != nil {
 		return err
 	}
 	defer t.mu.Unlock()
+	if c.Lasting != "" && c.Key == "" {
+		c.Key = rand.Text()
+	}
 	c.Room, c.Caller, c.Hops = rpc.KeyOf(to), t.run.id, uint64(t.hops+1)
-	out, size := &call{request: c, then: then}, 0
-	if t.durable {
+	out, size := &call{request: c, then: then, value: t.value}, 0
+	if t.durable || c.Lasting != "" {
 		if c.Key == "" {
 			c.Retry = make([]byte, 16)
 			_, _ = rand.Read(c.Retry) // never fails
@@ -94,19 +101,22 @@ func (cs *calls) sendStored() {
 const (
 	firstCallPause = 100 * time.Millisecond // doubled with each further one
 	lastCallPause  = 10 * time.Second
+	maxCallAge     = 5 * 24 * time.Hour // after that, the next failure is the answer
 )
 
-// start makes a call and passes the answer to the room. If the call is stored and has no function
-// for its answer, it is repeated until it is answered.
+// start makes a call and passes the answer to the room. A stored call is repeated until it is answered.
 func (cs *calls) start(to persistence.RoomKey, c *call) {
 	r := cs.room
-	repeats := c.stored != nil && c.then == nil
 	go func() {
-		for pause := firstCallPause; ; pause = min(2*pause, lastCallPause) {
+		for tries, pause := 1, firstCallPause; ; tries, pause = tries+1, min(2*pause, lastCallPause) {
 			answer, err := r.cfg.Ask(r.run.ctx, &rpc.Request{Room: rpc.KeyOf(to), Kind: &rpc.Request_Call{Call: c.request}})
-			if !repeats || !unanswered(err) || !sleep(r.run.ctx, pause) {
+			if c.stored == nil || !unanswered(err) || time.Since(c.stored.Since) > maxCallAge || !sleep(r.run.ctx, pause) {
 				r.do(func() { cs.answered(to, c, answer.GetReply(), err) })
 				return
+			}
+			if tries >= 8 && tries&(tries-1) == 0 {
+				r.run.log.Warn("a stored call has no answer yet, and is repeated for five days; see why the other room does not work",
+					"to", to, "tries", tries, "err", err)
 			}
 		}
 	}()
@@ -114,7 +124,7 @@ func (cs *calls) start(to persistence.RoomKey, c *call) {
 
 // unanswered reports whether a call that failed has to be made again.
 func unanswered(err error) bool {
-	for _, again := range []error{rpc.ErrUnavailable, rpc.ErrNotStarted, rpc.ErrOverloaded} {
+	for _, again := range []error{rpc.ErrUnavailable, rpc.ErrNotStarted, rpc.ErrOverloaded, rpc.ErrKeysExhausted} {
 		if errors.Is(err, again) {
 			return true
 		}
@@ -144,22 +154,27 @@ func (cs *calls) answered(to persistence.RoomKey, c *call, reply *rpc.Reply, err
 	} else {
 		cs.start(to, rest[0])
 	}
-	if c.then != nil {
+	switch {
+	case c.request.Lasting != "":
+		r.deliverAnswer(c, reply, err)
+	case c.then != nil:
 		r.begin(answerTask(c, reply, err))
-		return
-	}
-	if c.stored != nil && err != nil {
+	case c.stored != nil && err != nil:
 		r.run.log.Warn("a call that an alarm made has failed", "to", to, "err", err)
+		fallthrough
+	default:
+		r.outbox.Answered(c.stored)
 	}
-	r.outbox.Answered(c.stored)
 }
 
-// answerTask passes the answer to a call to the room's code.
+// answerTask passes the answer to a call to the value that has made the call, unless that was discarded.
 func answerTask(c *call, reply *rpc.Reply, err error) *task {
 	return &task{
 		name: "answer",
 		call: func(t *Turn) error {
-			t.run.expecting--
+			if t.value != c.value {
+				return nil
+			}
 			t.hops, t.durable = int(c.request.Hops)-1, c.stored != nil
 			return t.call(func() error {
 				c.then(t, reply, err)

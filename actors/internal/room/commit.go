@@ -181,7 +181,7 @@ func (r *room) wait(p pendingTurn) {
 	if p.request == nil && !p.out.seen() {
 		return
 	}
-	if (p.request != nil || len(p.out.calls) > 0) && !r.writer.confirm() {
+	if (p.request != nil || len(p.out.calls)+len(p.out.work) > 0) && !r.writer.confirm() {
 		r.checks++
 		p.check = r.checks
 	}

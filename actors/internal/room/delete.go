@@ -56,7 +56,7 @@ func (r *room) delete(m message, d *rpc.DeleteRoom) {
 
 // deleteNow deletes the room in a turn that does not come from a call.
 func (r *room) deleteNow(q *request) {
-	r.endTurn(taskResult{turn: &Turn{run: r.run, storage: r.run.currentStorage(), out: effects{deletes: true}}}, q)
+	r.endTurn(taskResult{turn: &Turn{run: r.run, name: "delete", storage: r.run.currentStorage(), out: effects{deletes: true}}}, q)
 }
 
 // leaveTombstone replaces all that the turn has stored with a tombstone. The turn's messages are sent,
@@ -64,7 +64,7 @@ func (r *room) deleteNow(q *request) {
 func (r *room) leaveTombstone(t *Turn) {
 	before := t.storage
 	t.storage, t.own, t.changes = persistence.NewStorage(nil), true, changes{cleared: true}
-	t.alarm, t.alarmSet, t.out.work = persistence.Alarm{}, true, nil
+	t.alarm, t.alarmSet = persistence.Alarm{}, true
 	if r.run.has.Connect == nil && r.run.has.Disconnect == nil { // only sinks were told about these streams
 		eachItem(before, announcedPrefix, func(key string, value []byte) bool {
 			t.put(announcedPrefix+key, value)

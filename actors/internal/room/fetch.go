@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
@@ -47,7 +46,7 @@ func (t *Turn) fetch(q *request, c *rpc.Call) error {
 		if err != nil {
 			return err
 		}
-		return t.run.behaviour.Fetch(t, w, req)
+		return t.value.Fetch(t, w, req)
 	})
 	if err != nil {
 		return err
@@ -85,6 +84,9 @@ func repliedBefore(e *persistence.KeyEntry, by dedupKind) *rpc.Answer {
 	reply, err := rpc.StoredReply(e.Answer)
 	if err != nil {
 		return rpc.Failed(rpc.ErrAnswerLost)
+	}
+	if reply.Refusal != nil {
+		return rpc.Failed(reply.Refusal)
 	}
 	return &rpc.Answer{Kind: &rpc.Answer_Reply{Reply: replyAt(reply, e.At, by != byRetry)}}
 }
@@ -202,118 +204,4 @@ func (w *recorder) reply() (*rpc.Reply, error) {
 		return nil, rpc.ErrAnswerSize
 	}
 	return &rpc.Reply{Status: uint32(status), Header: FieldsOf(w.header), Body: body}, nil
-}
-
-// ---- Answers that wait for a later turn.
-
-// heldAnswer is an answer that was held back, and that a turn has now given.
-type heldAnswer struct {
-	to    *recorder
-	reply *rpc.Reply
-}
-
-// Hold keeps back the answer to the current Fetch. A later turn gives it with Answer.
-func (t *Turn) Hold(w http.ResponseWriter) error {
-	if err := t.enter(); err != nil {
-		return err
-	}
-	defer t.mu.Unlock()
-	rec, ok := w.(*recorder)
-	switch {
-	case !ok || rec.turn != t:
-		return ErrNotHeld
-	case t.run.holding.Load() >= int64(t.run.cfg.Limits.Held):
-		return rpc.ErrOverloaded
-	}
-	rec.held = true
-	return nil
-}
-
-// Answer gives an answer that was held back, as it was written to w.
-func (t *Turn) Answer(w http.ResponseWriter) error {
-	if err := t.enter(); err != nil {
-		return err
-	}
-	defer t.mu.Unlock()
-	rec, ok := w.(*recorder)
-	given := func(a heldAnswer) bool { return a.to == rec }
-	if !ok || !rec.held || rec.answered || rec.turn == t || slices.ContainsFunc(t.out.answers, given) {
-		return ErrNotHeld
-	}
-	reply, err := rec.reply()
-	if err != nil {
-		return err
-	}
-	t.out.answers = append(t.out.answers, heldAnswer{rec, reply})
-	return nil
-}
-
-// hold notes that a later turn answers a request.
-func (r *room) hold(q *request) {
-	if r.held == nil {
-		r.held = make(map[*request]time.Time)
-	}
-	if len(r.held) == 0 {
-		r.heldTimer.after(r.kind.Limit, r.expireHeld)
-	}
-	r.held[q] = time.Now()
-	if q.entry != nil {
-		r.inProgress[q.entry.Hash] = q // if it is repeated, both get the same answer
-	}
-}
-
-func (r *room) unhold(q *request) bool {
-	if _, held := r.held[q]; !held {
-		return false
-	}
-	delete(r.held, q)
-	r.run.holding.Add(-1)
-	if q.entry != nil {
-		delete(r.inProgress, q.entry.Hash)
-	}
-	return true
-}
-
-// answerHeld answers requests that were held back, after the turn that gave the answers.
-func (r *room) answerHeld(answers []heldAnswer) {
-	for _, a := range answers {
-		q := a.to.request
-		if !r.unhold(q) {
-			continue
-		}
-		q.waits, q.reply = false, a.reply
-		if q.entry == nil || q.entry.Turn == 0 {
-			r.wait(pendingTurn{request: q})
-			continue
-		}
-		// The request was remembered without its answer. Now it is remembered with it.
-		before, entry := q.entry, *q.entry
-		entry.Answer = q.stored(r.cfg)
-		q.entry = &entry
-		if err := r.append(persistence.Turn{Key: &entry}, pendingTurn{request: q, renews: before}); err != nil {
-			q.fail(err)
-		}
-	}
-}
-
-// expireHeld gives up the requests that were held back for too long.
-func (r *room) expireHeld() {
-	next := r.kind.Limit
-	for q, since := range r.held {
-		if left := r.kind.Limit - time.Since(since); left > 0 {
-			next = min(next, left)
-		} else {
-			r.giveUpHeld(q)
-		}
-	}
-	if len(r.held) > 0 {
-		r.heldTimer.after(next, r.expireHeld)
-	}
-}
-
-// giveUpHeld gives up a request that was held back. Its outcome is unknown to the caller.
-func (r *room) giveUpHeld(q *request) {
-	if r.unhold(q) {
-		q.fail(rpc.ErrUnknownOutcome)
-	}
 }

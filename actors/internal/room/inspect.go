@@ -40,7 +40,7 @@ func (r *room) inspect(q *rpc.InspectRoom) *rpc.Inspection {
 		}
 	}
 	eachItem(storage, workPrefix, func(name string, _ []byte) bool {
-		in.Work = append(in.Work, &rpc.NamedWork{Name: name, Running: r.working[name] != nil})
+		in.Work = append(in.Work, &rpc.NamedWork{Name: name, Running: r.working[name] != nil && r.working[name].ctx.Err() == nil})
 		return true
 	})
 	return in

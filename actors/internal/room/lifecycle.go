@@ -33,7 +33,7 @@ func (r *room) opened(c *contents) {
 	r.keys = newKeys(c.Keys)
 	r.state = starting
 	var storage *persistence.Storage
-	r.outbox, storage = r.cfg.Sinks.Open(delivery.Room{Key: r.key, History: r.kind.Keep.Messages, Private: r.kind.Private, Calls: r.kind.Alarms, Do: r.do}, &c.Snapshot)
+	r.outbox, storage = r.cfg.Sinks.Open(delivery.Room{Key: r.key, History: r.kind.Keep.Messages, Private: r.kind.Private, Calls: r.kind.Stores, Do: r.do}, &c.Snapshot)
 	items, bytes := r.outbox.Stored()
 	r.stored = stored{items: int(r.head.Items) - items, bytes: int(r.head.Bytes) - bytes, alarm: r.outbox.Alarm()}
 	run, err := newRunner(r, storage, r.stored.alarm)
@@ -82,7 +82,10 @@ func (r *room) start() {
 func (r *room) started(e taskResult) {
 	if e.err != nil {
 		r.refuseAll(e.err)
-	} else if r.endTurn(e, nil); r.state == starting {
+		return
+	}
+	r.rooms.startFailures.clear(r.key)
+	if r.endTurn(e, nil); r.state == starting {
 		r.serve()
 	}
 }
@@ -92,7 +95,9 @@ const startRetryDelay = time.Second
 
 // refuseAll refuses all requests for a while, and then ends the room.
 func (r *room) refuseAll(err error) {
-	r.cfg.Logger.Error("room did not start", "room", r.key.Name, "kind", r.key.Kind, "err", err)
+	pause := r.rooms.startFailures.add(r.key, &r.cfg.Limits)
+	r.cfg.Logger.Error("room did not start; the next request tries again, and so does a due alarm after a pause",
+		"room", r.key.Name, "kind", r.key.Kind, "pause", pause, "err", err)
 	r.ended, r.state = rpc.ErrNotStarted, refusing
 	r.abandon()
 	for _, m := range r.stash {

@@ -75,11 +75,7 @@ func (r *room) noteUse() {
 			t.put(usedKey, binary.BigEndian.AppendUint64(nil, uint64(now)))
 			return nil
 		},
-		after: func(r *room, e taskResult) {
-			if e.err == nil {
-				r.endTurn(e, nil)
-			}
-		},
+		after: (*room).callDone,
 	})
 }
 

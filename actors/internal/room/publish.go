@@ -1,6 +1,8 @@
 package room
 
 import (
+	"time"
+
 	"github.com/parlor-sse/parlor/actors/internal/hub"
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
 	"github.com/parlor-sse/parlor/persistence"
@@ -47,7 +49,7 @@ func publishTask(q *request, m message, p *rpc.Publish) *task {
 		name: "publish", original: m, request: q,
 		call: func(t *Turn) error {
 			msg := Message{Publish: p, Event: p.Event, Data: q.publish.data}
-			if err := t.call(func() error { return t.run.behaviour.Publish(t, &msg) }); err != nil {
+			if err := t.call(func() error { return t.value.Publish(t, &msg) }); err != nil {
 				return err
 			}
 			return t.takeMessage(&msg, q)
@@ -126,6 +128,8 @@ type request struct {
 	publish *published // set if the request publishes a message
 	reply   *rpc.Reply // answer to a call, when there is one
 	waits   bool       // a later turn gives the reply
+	again   *task      // repeats the call of a held request that has done nothing but wait; else nil
+	since   time.Time  // when it was first held back
 	refusal error      // of the room's code; nil if it has accepted the request
 }
 

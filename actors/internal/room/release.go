@@ -66,7 +66,7 @@ func (r *room) release() {
 		} else {
 			r.calls.send(p.out.calls)
 		}
-		r.beginWork(p.out.work)
+		r.changeWork(&p.out)
 		if p.request != nil && !p.later {
 			r.answer(p.request, p)
 		}

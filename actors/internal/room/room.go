@@ -62,12 +62,16 @@ type room struct {
 	replicaSetSize int                // disks that should hold it
 
 	// Requests.
-	keys       *keys                  // of requests that were done; nil before the room is open
-	inProgress map[[16]byte]*request  // requests in progress that have a name, by its hash
-	held       map[*request]time.Time // requests whose answers are held back, and since when
-	heldTimer  timer                  // runs while answers are held back
-	calls      calls                  // to other rooms
-	working    map[string]*Work       // work beside the room, by name
+	keys       *keys                 // of requests that were done; nil before the room is open
+	inProgress map[[16]byte]*request // requests in progress that have a name, by its hash
+	held       map[*request]struct{} // requests whose answers are held back
+	heldTimer  timer                 // runs while answers are held back
+	calls      calls                 // to other rooms
+	working    map[string]*Work      // the newest work of each name whose goroutine has not returned
+
+	failedSteps  int       // steps of work that have discarded the value
+	stepped      *Work     // has just set an alarm for now; nil for none
+	steppedUntil time.Time // until when that alarm waits for it; zero before the alarm is due
 
 	alarm     persistence.Alarm // the committed one
 	alarmRuns bool              // the alarm's call is in progress

@@ -97,6 +97,8 @@ type Rooms struct {
 	work       sync.WaitGroup
 	dispatcher *dispatcher
 
+	startFailures startFailures
+
 	mu     sync.RWMutex
 	awake  map[persistence.RoomKey]*Awake       // guarded by mu
 	asleep map[persistence.RoomKey]*subscribers // guarded by mu; sleeping rooms with streams

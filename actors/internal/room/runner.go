@@ -19,7 +19,7 @@ type Kind struct {
 	Name    string
 	Private bool          // clients can't reach its rooms
 	Unnamed bool          // updates have no event name
-	Alarms  bool          // its rooms have alarms
+	Stores  bool          // its rooms may make calls that are stored
 	Update  time.Duration // between two updates; 0 for none
 	Keep    hub.Keep      // which messages a room keeps
 	Storage int           // bytes that one room may store
@@ -42,6 +42,9 @@ type Behaviour struct {
 	Update        func(*Turn) (any, error)
 	Alarm         func(t *Turn, name string, at time.Time, retries int) error
 	Resume        func(t *Turn, work string) error
+	Answered      func(t *Turn, c *rpc.Call, reply *rpc.Reply, err error) error
+
+	Stateless bool // the next value would be the same, so there is nothing to discard
 }
 
 // Message is what a client publishes, as the room's code sees it.
@@ -77,11 +80,9 @@ type runner struct {
 	late sync.Once // logs the first use of a turn after its call
 
 	// Owned by the goroutine that makes the calls.
-	behaviour Behaviour // the one that is called
-	stale     bool      // a failed call may have changed the behaviour's fields
-	expecting int       // answers of other rooms that the behaviour still waits for
-	storage   *persistence.Storage
-	alarm     persistence.Alarm
+	value   *value
+	storage *persistence.Storage
+	alarm   persistence.Alarm
 
 	calling atomic.Int64 // calls to other rooms in progress
 	holding atomic.Int64 // requests whose answers are held back
@@ -89,31 +90,34 @@ type runner struct {
 	mu     sync.Mutex
 	queue  []*task // guarded by mu
 	busy   bool    // guarded by mu; the goroutine runs
+	paused bool    // guarded by mu; the value was discarded, and the room has not begun the next one
 	closed bool    // guarded by mu; no call begins any more
 }
 
 // task is a call of the room's code that has to be made.
 type task struct {
-	name     string                  // of the method, for logs
-	call     func(*Turn) error       // makes the call; on the runner's goroutine
-	after    func(*room, taskResult) // handles the result; on the room's goroutine
-	onCrash  *persistence.Change     // what is committed if the call ends the room; nil for nothing
-	request  *request                // that the call is for; nil for none
-	original message                 // the request, for the next owner if the call is never made
+	name     string                     // of the method, for logs
+	call     func(*Turn) error          // makes the call; on the runner's goroutine
+	after    func(*room, taskResult)    // handles the result; on the room's goroutine
+	onCrash  func() *persistence.Change // returns what is committed if the call ends the room; may be nil
+	request  *request                   // that the call is for; nil for none
+	original message                    // the request, for the next owner if the call is never made
 }
 
-// Names of the calls in which a room can't be deleted.
+// Names of the calls that have rules of their own.
 const (
+	stepCall    = "work"
 	startCall   = "start"
 	connectCall = "connect"
 )
 
 // taskResult is the result of a call, for the room's actor.
 type taskResult struct {
-	task    *task
-	turn    *Turn
-	err     error // of the call; then the turn is not committed
-	crashed bool  // the call panicked or took too long, so the room ends
+	task     *task
+	turn     *Turn
+	err      error // of the call; then the turn is not committed
+	crashed  bool  // the call panicked or took too long, so the room ends
+	discards bool  // the value was discarded, and the runner waits for renew
 }
 
 // newRunner returns the runner of a room with the storage s, which belongs to the runner from then
@@ -124,15 +128,17 @@ func newRunner(r *room, s *persistence.Storage, alarm persistence.Alarm) (run *r
 			err = fmt.Errorf("Kind.New panicked: %v", p)
 		}
 	}()
-	behaviour := r.kind.New()
 	ctx, cancel := context.WithCancel(context.Background())
-	return &runner{
-		cfg: r.cfg, key: r.key, id: r.awake.ID, kind: r.kind, has: behaviour, behaviour: behaviour, awake: r.awake,
+	run = &runner{
+		cfg: r.cfg, key: r.key, id: r.awake.ID, kind: r.kind, awake: r.awake,
 		hasHooks: r.cfg.Event != nil && !r.kind.Private, subscribers: r.subscribers,
 		log: r.cfg.Logger.With("room", r.key.Name, "kind", r.key.Kind), ctx: ctx, end: cancel,
 		done: func(e taskResult) { r.post(func() { r.taskEnded(e) }) }, storage: s, alarm: alarm,
 		askNewest: func(answer chan<- persistence.Position) { r.post(func() { answer <- r.newest() }) },
-	}, nil
+	}
+	run.value = run.newValue()
+	run.has = run.value.Behaviour
+	return run, nil
 }
 
 // submit adds a call to the queue. It returns false if the runner is closed.
@@ -143,11 +149,15 @@ func (r *runner) submit(t *task) bool {
 		return false
 	}
 	r.queue = append(r.queue, t)
+	r.wakeLocked()
+	return true
+}
+
+func (r *runner) wakeLocked() {
 	if !r.busy {
 		r.busy = true
 		go r.work()
 	}
-	return true
 }
 
 // close ends the runner, and returns the calls that have not begun. A call in progress continues,
@@ -165,7 +175,7 @@ func (r *runner) close() []*task {
 func (r *runner) work() {
 	for {
 		r.mu.Lock()
-		if r.closed || len(r.queue) == 0 {
+		if r.closed || r.paused || len(r.queue) == 0 {
 			r.busy = false
 			r.mu.Unlock()
 			return
@@ -180,7 +190,7 @@ func (r *runner) work() {
 
 // execute makes one call, keeps what it has stored, and passes the result to the room.
 func (r *runner) execute(t *task) {
-	turn := &Turn{run: r, name: t.name, storage: r.storage, alarm: r.alarm}
+	turn := &Turn{run: r, value: r.value, name: t.name, storage: r.storage, alarm: r.alarm}
 	e := taskResult{task: t, turn: turn, err: rpc.ErrFailed, crashed: true}
 	overdue := time.AfterFunc(r.kind.Limit, func() {
 		r.log.Error("call on room takes too long", "call", t.name, "limit", r.kind.Limit)
@@ -201,26 +211,27 @@ func (r *runner) execute(t *task) {
 func (r *runner) keepResult(e *taskResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e.err != nil && e.turn.failed == nil { // the method itself returned no error
-		r.stale = true
-	}
+	t := e.turn
 	switch {
-	case e.crashed:
+	case r.closed:
+	case e.crashed, e.err != nil && t.name == startCall:
 		r.closed = true
-	case e.err == nil && !r.closed:
-		r.storage, r.alarm, r.closed = e.turn.storage, e.turn.alarm, e.turn.out.deletes
-		r.calling.Add(int64(len(e.turn.out.calls)))
-		for _, c := range e.turn.out.calls {
-			if c.then != nil {
-				r.expecting++
-			}
-		}
+	case e.err == nil:
+		r.storage, r.alarm, r.closed = t.storage, t.alarm, t.out.deletes
+		r.calling.Add(int64(len(t.out.calls)))
+		r.value.keepWork(&t.out)
 		if q := e.task.request; q != nil && q.waits {
 			r.holding.Add(1)
 		}
-		for _, a := range e.turn.out.answers {
+		for _, a := range t.out.answers {
 			a.to.answered = true
 		}
+	case t.failed == nil: // the method itself has succeeded, but what it did can't be used
+		t.spoiled = !t.value.Stateless
+	}
+	if e.discards = t.spoiled && !r.closed; e.discards {
+		r.value.end()
+		r.paused = true
 	}
 }
 
@@ -239,37 +250,7 @@ func (r *runner) callSafely(t *task, turn *Turn) (err error, crashed bool) {
 			err, crashed = rpc.ErrFailed, true
 		}
 	}()
-	if r.stale && r.expecting == 0 && r.holding.Load() == 0 {
-		onCrash := t.onCrash
-		t.onCrash = nil // it is not committed if renew fails, because the call is not made then
-		if err := r.renew(turn); err != nil {
-			r.log.Error("room did not start again after a call that failed", "err", err)
-			return rpc.ErrNotStarted, true
-		}
-		t.onCrash = onCrash
-	}
 	return t.call(turn), false
-}
-
-// renew replaces the behaviour after a failed call, because its fields may contain changes that
-// were undone in storage. What Start does is part of the turn that follows. The old behaviour stays
-// while requests are held back, or while it waits for answers of other rooms, because only it can
-// deal with them.
-func (r *runner) renew(t *Turn) error {
-	r.behaviour, r.stale = r.kind.New(), false
-	if r.behaviour.Start == nil {
-		return nil
-	}
-	defer func(name string) { t.name = name }(t.name)
-	t.name = startCall
-	return t.call(func() error { return r.behaviour.Start(t) })
-}
-
-// startTask calls the behaviour's Start.
-func startTask() *task {
-	return &task{name: startCall, call: func(t *Turn) error {
-		return t.call(func() error { return t.run.behaviour.Start(t) })
-	}, after: (*room).started}
 }
 
 // updateTask calls the behaviour's Update, and sends the result to all who listen.
@@ -277,7 +258,7 @@ func updateTask() *task {
 	return &task{name: "update", call: func(t *Turn) error {
 		var v any
 		err := t.call(func() (err error) {
-			v, err = t.run.behaviour.Update(t)
+			v, err = t.value.Update(t)
 			return err
 		})
 		if err != nil || v == nil {
@@ -291,10 +272,7 @@ func updateTask() *task {
 		t.out.sends = append(t.out.sends, event{name: name, data: data})
 		return err
 	}, after: func(r *room, e taskResult) {
-		r.logFailure(e)
-		if e.err == nil {
-			r.endTurn(e, nil)
-		}
+		r.callDone(e)
 		r.updating = false
 	}}
 }

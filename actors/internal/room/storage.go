@@ -11,7 +11,7 @@ import (
 // The keys of all that a room stores begin with one of these prefixes. What is stored for sinks
 // sorts before them, and turns do not see it.
 const (
-	ownPrefix       = "p" // whether the room is deleted, and when it was used
+	ownPrefix       = "p" // what the room notes for itself, such as its last use
 	erasedPrefix    = "q" // messages that the code has erased
 	announcedPrefix = "r" // streams that the room's code was told about
 	alarmPrefix     = "s" // alarms with names
@@ -129,7 +129,7 @@ func (t *Turn) DeleteAll() error {
 	defer t.mu.Unlock()
 	t.touched = true
 	var kept []persistence.Item
-	for _, prefix := range []string{ownPrefix, erasedPrefix, announcedPrefix, workPrefix} {
+	for _, prefix := range []string{deletedKey, usedKey, answerFailuresPrefix, erasedPrefix, announcedPrefix, workPrefix} {
 		eachItem(t.storage, prefix, func(key string, value []byte) bool {
 			kept = append(kept, persistence.Item{Key: prefix + key, Value: value})
 			return true

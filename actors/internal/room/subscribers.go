@@ -107,6 +107,12 @@ func (s *subscribers) countOf(node string, to hub.Target) int {
 		return 0
 	}
 	n := 0
+	if to.Node != "" && !to.Others {
+		if s.streams[node][to.Stream] != nil {
+			n = 1
+		}
+		return n
+	}
 	for _, l := range s.streams[node] {
 		if to.Is(node, l) {
 			n++

@@ -2,8 +2,10 @@ package room
 
 import (
 	"errors"
+	"net/http"
 
 	"github.com/parlor-sse/parlor/actors/internal/rpc"
+	"github.com/parlor-sse/parlor/persistence"
 )
 
 // begin adds a call of the room's code to the queue.
@@ -43,13 +45,24 @@ func (r *room) taskEnded(e taskResult) {
 		return
 	}
 	e.task.after(r, e)
+	if e.discards && r.state == open {
+		r.renew()
+	}
 	if !e.crashed || r.state == refusing {
 		return
 	}
 	r.cfg.Metrics.Failures.Inc()
 	r.fail()
-	if change := e.task.onCrash; change != nil {
-		r.commitChange(change)
+	if e.task.onCrash != nil {
+		r.commitChange(e.task.onCrash())
+	}
+}
+
+// callDone handles the result of a call that answers no request.
+func (r *room) callDone(e taskResult) {
+	r.logFailure(e)
+	if e.err == nil {
+		r.endTurn(e, nil)
 	}
 }
 
@@ -69,16 +82,32 @@ func (r *room) requestDone(e taskResult) {
 		// same way, and is not sent if another node owns the room by now.
 		if err := toCaller(e.err); q != nil && errors.As(err, new(*rpc.Refusal)) {
 			q.refusal = err
-			r.wait(pendingTurn{request: q})
+			r.refuseAfterCommit(q)
 		} else {
 			q.fail(err)
 		}
 		return
 	}
 	if q.waits {
-		r.hold(q)
+		r.hold(q, e)
 	}
 	r.endTurn(e, q)
+}
+
+// refuseAfterCommit answers a request that the room's code has refused. If it is a call with an
+// Idempotency-Key, the room remembers the refusal, unless that asks the client to try again.
+func (r *room) refuseAfterCommit(q *request) {
+	no, _ := errors.AsType[*rpc.Refusal](q.refusal)
+	passing := no.Status >= 500 || no.Status == http.StatusRequestTimeout || no.Status == http.StatusTooEarly || no.Status == http.StatusTooManyRequests
+	// A room that counts as deleted would forget the key at once, and earlier releases can't read it.
+	if q.publish != nil || q.entry == nil || q.by != byKey || passing || r.kind.DeleteWhenEmpty && r.isDeleted() || !r.cfg.Place.Current().Upgraded() {
+		r.wait(pendingTurn{request: q})
+		return
+	}
+	q.entry.Answer = rpc.StoreReply(&rpc.Reply{Refusal: no})
+	if err := r.append(persistence.Turn{Key: q.entry}, pendingTurn{request: q}); err != nil {
+		q.fail(err)
+	}
 }
 
 // toCaller returns the error that the caller gets for a failed call. Refusals by the room's code

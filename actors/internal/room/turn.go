@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"unicode/utf8"
 
@@ -33,26 +34,30 @@ var (
 // While a function of the behaviour runs, several of its goroutines may use the exported methods.
 // Afterwards, methods that return an error return ErrTurnOver, and the others return nothing.
 type Turn struct {
-	run  *runner
-	name string // of the call, for logs
-	hops int    // calls from room to room that led to this one
+	run   *runner
+	value *value // that is called
+	name  string // of the call
+	hops  int    // calls from room to room that led to this one
 
 	durable bool   // its calls to other rooms are made even if the room's owner dies
-	resumes string // unfinished work of an earlier owner, which the code has to begin again
+	resumes string // unfinished work of an earlier value, which the code may begin again
 
 	mu   sync.Mutex
 	over bool // the function has returned, so its goroutines can do nothing more
 
-	storage  *persistence.Storage // as the call sees it
-	own      bool                 // storage is a clone, which the call may change
-	changes  changes
-	alarm    persistence.Alarm // as the call sees it
-	alarmSet bool              // alarm was set or removed
-	size     int               // bytes of the changes
-	touched  bool              // the code has changed the storage, even if it has undone that
-	failed   error             // what the code returned
-	outcome  string            // of an alarm, for metrics
-	out      effects
+	storage   *persistence.Storage // as the call sees it
+	own       bool                 // storage is a clone, which the call may change
+	changes   changes
+	alarm     persistence.Alarm // as the call sees it
+	alarmSet  bool              // alarm was set or removed
+	size      int               // bytes of the changes
+	touched   bool              // the code has changed the storage, even if it has undone that
+	failed    error             // what the code returned
+	spoiled   bool              // the value's fields may have changes that do not count
+	sent      int               // bytes of the events
+	listeners int               // as exceedsSends has counted them; 0 before that
+	outcome   string            // of an alarm, for metrics
+	out       effects
 }
 
 // changes are what a turn has changed in the storage so far.
@@ -71,12 +76,13 @@ type effects struct {
 	answers  []heldAnswer
 	events   []event // about the room, for sinks
 	work     []*Work // to begin
+	ended    []*Work // to cancel
 	erase    hub.Erase
 	deletes  bool // the room is deleted, and ends
 }
 
 // seen reports whether the turn has effects outside of the room, besides its messages.
-func (e *effects) seen() bool { return len(e.sends)+len(e.closes)+len(e.calls) > 0 }
+func (e *effects) seen() bool { return len(e.sends)+len(e.closes)+len(e.calls)+len(e.work) > 0 }
 
 // event is an event to be sent.
 type event struct {
@@ -85,18 +91,17 @@ type event struct {
 	data []byte
 }
 
-// call calls the room's code. If the call fails, all that it did is undone, except for changes to
-// the behaviour's fields. So the behaviour is replaced. It is not replaced if the code refused a
-// request and did nothing else: most refusals are like that, and they have to be cheap.
+// call calls the room's code. If the call fails, all that it did is undone, except for changes to the
+// value's fields. So the value is discarded. It stays if the code has refused a request or a step has
+// reported an error to its work, and nothing else was done: most failures are like that, and must be cheap.
 func (t *Turn) call(f func() error) error {
 	defer t.close()
 	t.over = false
 	t.failed = f()
 	t.close()
-	refused := errors.As(t.failed, new(*rpc.Refusal))
-	if t.failed != nil && (!refused || t.touched || len(t.out.messages) > 0 || t.out.seen()) {
-		t.run.stale = true
-	}
+	expected := t.name == stepCall || errors.As(t.failed, new(*rpc.Refusal))
+	acted := t.touched || len(t.out.messages)+len(t.out.answers) > 0 || t.out.seen()
+	t.spoiled = t.failed != nil && (!expected || acted) && !t.value.Stateless
 	return t.failed
 }
 
@@ -125,11 +130,11 @@ func (t *Turn) enter() error {
 // discard undoes all that the turn has done so far.
 func (t *Turn) discard() {
 	t.storage, t.own, t.alarm, t.alarmSet = t.run.storage, false, t.run.alarm, false
-	t.changes, t.out, t.size = changes{}, effects{}, 0
+	t.changes, t.out, t.size, t.sent = changes{}, effects{}, 0, 0
 }
 
-// Context returns a context that ends with the room, or when the call takes too long.
-func (t *Turn) Context() context.Context { return t.run.ctx }
+// Context returns a context that ends with the room's value, and so when the call takes too long.
+func (t *Turn) Context() context.Context { return t.value.ctx }
 
 // Room returns the room's name and kind, and ID its object id.
 func (t *Turn) Room() persistence.RoomKey { return t.run.key }
@@ -179,7 +184,11 @@ func (t *Turn) Subscribers() (people []Subscriber) {
 		}
 		return people
 	}
-	eachAnnounced(t.storage, func(s *Subscriber) { people = append(people, *s) })
+	eachAnnounced(t.storage, func(s *Subscriber) {
+		if !s.refused {
+			people = append(people, *s)
+		}
+	})
 	return people
 }
 
@@ -191,7 +200,7 @@ func (t *Turn) SetData(node string, id uint64, data []byte) (known bool, err err
 	}
 	defer t.mu.Unlock()
 	s := t.subscriber(node, id)
-	if s == nil {
+	if s == nil || s.refused {
 		return false, nil
 	}
 	s.Data = data
@@ -220,11 +229,27 @@ func (t *Turn) add(list *[]event, to hub.Target, name string, data any) error {
 		return err
 	}
 	defer t.mu.Unlock()
-	if len(*list) >= t.run.cfg.Limits.Events {
+	n := len(*list) + 1
+	if t.exceedsSends(n) || list == &t.out.messages && n > t.run.cfg.Limits.Events || t.sent+len(e.data) > maxSent {
 		return ErrTurnSize
 	}
+	t.sent += len(e.data)
 	*list = append(*list, e)
 	return nil
+}
+
+// maxSent is how many bytes the events of one turn may have together.
+const maxSent = 16 << 20
+
+// exceedsSends reports whether a turn has too many events without a place in the order, or closes too many
+// streams, if it has this number. Besides the usual limit, there is one for each listener, also for those
+// that the code still counts although they have just left.
+func (t *Turn) exceedsSends(n int) bool {
+	most := t.run.cfg.Limits.Events
+	if n > most && t.listeners == 0 {
+		t.listeners = max(t.Listeners(), countItems(t.storage, announcedPrefix, math.MaxInt))
+	}
+	return n > most+t.listeners
 }
 
 // CloseStreams ends the streams of a target.
@@ -233,7 +258,7 @@ func (t *Turn) CloseStreams(to hub.Target) error {
 		return err
 	}
 	defer t.mu.Unlock()
-	if len(t.out.closes) >= t.run.cfg.Limits.Events {
+	if t.exceedsSends(len(t.out.closes) + 1) {
 		return ErrTurnSize
 	}
 	t.out.closes = append(t.out.closes, hub.CloseStreams{To: to})

@@ -53,6 +53,10 @@ func (rs *Rooms) wakeForAlarms() (next time.Duration) {
 			return false
 		}
 		if rs.cfg.Place.Owns(key) && rs.cfg.Kinds[key.Kind] != nil && !rs.IsAwake(key) {
+			if wait := rs.startFailures.wait(key); wait > 0 {
+				next = min(next, wait)
+				return true
+			}
 			rs.Wake(key)
 			woken++
 		}
