@@ -208,7 +208,11 @@ func (w *world) writable() int {
 // work when all nodes are back.
 func TestAbsenceLosesNothing(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(120) {
+	seeds := uint64(126)
+	if testing.Short() {
+		seeds = 21 // each layout with each number of replicas
+	}
+	for seed := range seeds {
 		zones := [][]string{{"", "", "", "", "", "", ""}, {"a", "a", "a", "b", "b", "c", "c"}, {"a", "a", "b", "", ""}}[seed%3]
 		w := newWorld(t, seed, []int{3, 3, 3, 5, 2, 1, 4}[seed%7], zones...)
 		for range 250 {
