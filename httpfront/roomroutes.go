@@ -47,13 +47,17 @@ func (a *roomAPI) withRoom(do func(context.Context, *request, persistence.RoomKe
 func (a *roomAPI) listRooms(rq *request) error {
 	q := queryReader{query: rq.query}
 	limit, after := q.number("limit", pageMax, pageDefault), q.text("after")
+	cluster := q.text("cluster")
 	if q.err != nil {
 		return q.err
+	}
+	if cluster != "" && cluster != "true" && cluster != "false" {
+		return paramRefused("cluster", "is true or false")
 	}
 	if name, kind, found := strings.Cut(after, ","); after != "" && !validName(name) || found && !validName(kind) {
 		return paramRefused("after", "is the name of a room, or NAME,KIND")
 	}
-	rooms, next := a.rooms.Rooms.Rooms(after, max(1, limit))
+	rooms, next := a.rooms.awake(after, max(1, limit), cluster == "true")
 	if rooms == nil {
 		rooms = []actors.RoomInfo{}
 	}
