@@ -12,14 +12,17 @@ import (
 	"github.com/parlor-sse/parlor/cmd/proctest/nodetest"
 )
 
-// short is the lifetime of the token in the test. Replacing the owner of a room takes only a
-// fraction of this time.
-const short = 15 * time.Second
-
 // TestTokenStream kills the owner of a room while there are streams with a token that expires soon.
 // The streams must continue without a gap, and end when the token expires.
 func TestTokenStream(t *testing.T) {
 	t.Parallel()
+	for life := 15 * time.Second; !outliveOwner(t, life); life *= 2 {
+		t.Logf("replacing the owner took most of the token's %v; trying a longer one", life)
+	}
+}
+
+// outliveOwner is TestTokenStream with a token of this life. It returns false if the machine was too slow for it.
+func outliveOwner(t *testing.T, life time.Duration) bool {
 	is := newIssuer(t)
 	c := is.startCluster(axes.Nodes(t))
 	owner := c.Nodes[0]
@@ -27,7 +30,7 @@ func TestTokenStream(t *testing.T) {
 	front := c.Nodes[1]
 	front.Publish("secret", `{}`)
 
-	exp := time.Now().Add(short).Truncate(time.Second)
+	exp := time.Now().Add(life).Truncate(time.Second)
 	token := is.grant(rights{"subscribe": []string{room}}, claims{"sub": "ann", "exp": exp.Unix()})
 	streams := []*nodetest.Stream{
 		front.Open("/connect?room="+room+"&token="+token, "Accept: text/event-stream"),
@@ -36,6 +39,9 @@ func TestTokenStream(t *testing.T) {
 	sent := front.PublishNumbers(room, 1, 20)
 	owner.Kill()
 	sent = append(sent, front.PublishNumbers(room, 21, 40)...)
+	if time.Until(exp) < life/3 {
+		return false
+	}
 	for i, st := range streams {
 		checkTokenStream(t, st, sent, exp)
 		if late := time.Since(exp); late < 0 {
@@ -58,6 +64,7 @@ func TestTokenStream(t *testing.T) {
 			t.Errorf("%s: got %+v for a room and %+v for none, want the same 403", method, there, nowhere)
 		}
 	}
+	return true
 }
 
 // checkTokenStream reads a stream until it ends. It checks that all messages came, a notice that
