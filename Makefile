@@ -101,7 +101,7 @@ STATICCHECK_VERSION := v0.7.0
 
 FAULTS ?= all
 
-faults: build ## cause faults in five real nodes and check the promises; FAULTS=ci or names, SEED=n
+faults: build ## cause faults in real nodes and check the promises; FAULTS=ci or names, SEED=n
 	$(GO) run ./cmd/faults -parlor ./parlor -faults $(FAULTS) $(if $(SEED),-seed $(SEED)) $(FAULTFLAGS)
 
 SEEDS ?= 1000000
