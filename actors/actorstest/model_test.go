@@ -40,6 +40,7 @@ type model struct {
 
 	// The program is drawn once.
 	feed     bool // Start begins work that never ends
+	poison   bool // the first request begins work whose ResumeWork always panics
 	troubles int  // of a hundred calls, so many end badly
 
 	mu          sync.Mutex
@@ -51,15 +52,18 @@ type model struct {
 	failed      []int    // calls that must have no effect
 	accepted    []int    // calls that were answered
 	running     map[string][]*actors.Work
-	ended       map[string]bool        // work whose step has returned an error
-	resumes     map[string][]time.Time // when ResumeWork has failed
+	ended       map[string]bool      // work whose step has returned an error
+	resumes     map[string]time.Time // when ResumeWork has failed
+	setbacks    map[string]int       // calls for a work that have ended badly
+	interrupted time.Time            // when the room was last ended from outside, which can lose its newest turns
 }
 
 func newModel(seed uint64) *model {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	return &model{
-		rng: rng, feed: rng.IntN(2) == 0, troubles: []int{0, 5, 15}[rng.IntN(3)],
-		running: map[string][]*actors.Work{}, resumes: map[string][]time.Time{}, ended: map[string]bool{},
+		rng: rng, feed: rng.IntN(2) == 0, poison: rng.IntN(3) == 0, troubles: []int{0, 5, 15}[rng.IntN(3)],
+		running: map[string][]*actors.Work{}, resumes: map[string]time.Time{}, ended: map[string]bool{},
+		setbacks: map[string]int{},
 	}
 }
 
@@ -121,6 +125,14 @@ func (s *subject) call(ctx *actors.Context, method string, own func(number int) 
 	return nil
 }
 
+// callFor is call on behalf of a work.
+func (s *subject) callFor(work string, ctx *actors.Context, method string, own func(number int) error) error {
+	var before int
+	s.locked(func() { before = len(s.failed) })
+	defer s.locked(func() { s.setbacks[work] += min(len(s.failed)-before, 1) })
+	return s.call(ctx, method, own)
+}
+
 func (s *subject) stored(ctx *actors.Context, key string) (n int) {
 	_, _ = ctx.Storage().GetJSON(key, &n)
 	return n
@@ -165,6 +177,13 @@ func (s *subject) effect(ctx *actors.Context, method string, effect, number int)
 		s.held = nil
 	case 5:
 		return errors.Join(ctx.Broadcast("", number), ctx.Send("", number))
+	case 6:
+		var err error
+		for i := len(ctx.Working()); method == "Publish" && i < actors.MaxWork; i++ {
+			kind := fmt.Sprint("work", i, "-")
+			err = errors.Join(err, owe(kind), s.begin(ctx, name(kind)))
+		}
+		return err
 	}
 	return nil
 }
@@ -178,7 +197,7 @@ func (s *subject) begin(ctx *actors.Context, name string) error {
 			}
 			s.running[name] = append(s.running[name], w)
 		})
-		if name == "feed" {
+		if name == "feed" || name == "poison" {
 			<-w.Done()
 			return nil
 		}
@@ -186,7 +205,7 @@ func (s *subject) begin(ctx *actors.Context, name string) error {
 			time.Sleep(time.Duration(s.draw(20)) * time.Second) // without a look at the context
 			var own error
 			err := w.Do(func(ctx *actors.Context) error {
-				own = s.call(ctx, "a step", func(int) error {
+				own = s.callFor(name, ctx, "a step", func(int) error {
 					if step == 0 || s.stored(ctx, "done/"+name) > 0 {
 						return nil
 					}
@@ -221,6 +240,9 @@ func (s *subject) Fetch(ctx *actors.Context, w http.ResponseWriter, r *http.Requ
 		s.held = append(s.held, w)
 		return ctx.Hold(w)
 	}
+	if r.URL.Path == "/poison" {
+		return s.begin(ctx, "poison")
+	}
 	return s.call(ctx, "Fetch", func(number int) error {
 		if fmt.Fprint(w, number); r.URL.Path != "/hold" {
 			return nil
@@ -252,14 +274,17 @@ func (s *subject) CallAnswered(ctx *actors.Context, a actors.CallAnswer) error {
 
 func (s *subject) ResumeWork(ctx *actors.Context, name string) error {
 	s.locked(func() {
-		if failures := s.resumes[name]; len(failures) > 0 && time.Since(failures[len(failures)-1]) < time.Second {
+		if time.Since(s.resumes[name]) < time.Second && time.Since(s.interrupted) > time.Second {
 			s.t.Errorf("ResumeWork of %s is repeated without a pause", name)
 		}
-		s.resumes[name] = append(s.resumes[name], time.Now())
+		s.resumes[name] = time.Now()
 	})
-	err := s.call(ctx, "ResumeWork", func(int) error { return s.begin(ctx, name) })
+	if name == "poison" {
+		panic("a poisoned work")
+	}
+	err := s.callFor(name, ctx, "ResumeWork", func(int) error { return s.begin(ctx, name) })
 	if err == nil {
-		s.locked(func() { s.resumes[name] = nil })
+		s.locked(func() { delete(s.resumes, name) })
 	}
 	return err
 }
@@ -297,13 +322,20 @@ func (m *model) run(t *testing.T, n *actorstest.Node) {
 			accept(reply.Body, err)
 		})
 	}
+	interrupt := func() { m.locked(func() { m.interrupted = time.Now() }) }
+	if m.poison {
+		room.Post("/poison", "")
+		n.Restart(room.Key)
+	}
 	request(http.MethodPost, "/")
 	for range 60 {
 		switch event := m.draw(24); event {
 		case 0:
 			clients.Wait()
+			interrupt()
 			n.Crash()
 		case 1:
+			interrupt()
 			n.Restart(room.Key)
 		case 2:
 			time.Sleep(3 * time.Minute) // long enough to fall asleep
@@ -353,7 +385,8 @@ func (m *model) check(room *actorstest.Room, atPartner map[string]string) {
 			calls++
 		}
 		name, owed := strings.CutPrefix(key, "owed/")
-		if done := stored["done/"+name] + atPartner["done/"+name]; owed && done != "1" && !(m.ended[name] && done == "") {
+		givenUp := m.ended[name] || m.setbacks[name] > actors.MaxAlarmRetries
+		if done := stored["done/"+name] + atPartner["done/"+name]; owed && done != "1" && !(givenUp && done == "") {
 			t.Errorf("%s was done %q times", name, done)
 		}
 	}

@@ -178,3 +178,25 @@ func TestHoldBehindMiddlewareAndAskWithoutThen(t *testing.T) {
 		expect(t, "stored", fmt.Sprint(r.Stored()), "map[heard:]")
 	})
 }
+
+func TestRareFailuresDoNotEndWork(t *testing.T) {
+	tries := 0
+	code{
+		fetch: func(ctx *actors.Context, _ http.ResponseWriter, _ *http.Request) error {
+			return ctx.Go("feed", forever)
+		},
+		resume: func(ctx *actors.Context, name string) error {
+			if tries++; tries%2 == 1 {
+				return errors.New("not now")
+			}
+			return ctx.Go(name, forever)
+		},
+	}.run(t, func(t *testing.T, r *actorstest.Room) {
+		r.Post("/", "")
+		for range 10 {
+			r.Move()
+			time.Sleep(time.Hour)
+		}
+		expect(t, "calls of ResumeWork", tries, 20)
+	})
+}

@@ -37,8 +37,15 @@ func (f failures) item(key string) persistence.Item {
 	return persistence.Item{Key: key, Value: binary.BigEndian.AppendUint64([]byte{byte(min(f.count, 255))}, uint64(f.next))}
 }
 
+// forgiveAfter is how long a try has to go well until the failures before it no longer count. So work that
+// runs for months is not given up for rare failures.
+const forgiveAfter = 10 * time.Minute
+
 // again returns the failures after one more.
 func (f failures) again(l *Limits) failures {
+	if time.Since(time.UnixMilli(f.next)) > forgiveAfter {
+		f.count = 0
+	}
 	return failures{f.count + 1, time.Now().Add(l.pauseAfter(f.count + 1)).UnixMilli()}
 }
 

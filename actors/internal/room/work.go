@@ -33,7 +33,6 @@ type Work struct {
 	resumes  bool   // it takes the place of unfinished work
 	byStart  bool
 	failures failures
-	began    time.Time
 	ctx      context.Context
 	end      context.CancelFunc
 	returned chan struct{} // closed when run has returned
@@ -155,7 +154,7 @@ func (r *room) changeWork(out *effects) {
 		if w.value.ctx.Err() != nil {
 			continue // the next value finds it
 		}
-		w.room, w.began, w.returned = r, time.Now(), make(chan struct{})
+		w.room, w.returned = r, make(chan struct{})
 		w.ctx, w.end = context.WithCancel(w.value.ctx)
 		pause := w.failures.wait()
 		if w.byStart && r.failedSteps > 0 { // it may be what has made the room start again
@@ -236,9 +235,6 @@ func (w *Work) Do(f func(*Turn) error) error {
 	return err
 }
 
-// forgiveAfter is how long work has to run until its earlier failures no longer count.
-const forgiveAfter = 10 * time.Minute
-
 // stepTask calls f as a step of the work. If its error discards the room's value, the work is over, and
 // is not resumed: it has been told what went wrong.
 func (w *Work) stepTask(f func(*Turn) error, failed *atomic.Pointer[error], q *request) *task {
@@ -246,11 +242,7 @@ func (w *Work) stepTask(f func(*Turn) error, failed *atomic.Pointer[error], q *r
 	return &task{
 		name: stepCall, request: q,
 		onCrash: func() *persistence.Change {
-			before := w.failures
-			if time.Since(w.began) > forgiveAfter {
-				before = failures{}
-			}
-			return &persistence.Change{Puts: []persistence.Item{before.again(&w.room.cfg.Limits).item(workPrefix + w.name)}}
+			return &persistence.Change{Puts: []persistence.Item{w.failures.again(&w.room.cfg.Limits).item(workPrefix + w.name)}}
 		},
 		call: func(t *Turn) error {
 			if over = t.value.works[w.name] != w; over {
