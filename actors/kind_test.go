@@ -109,6 +109,19 @@ func TestSimilarNames(t *testing.T) {
 	}
 }
 
+type misnamesItsGuard struct{}
+
+func (misnamesItsGuard) OnBeforeConnect(*actors.Context, actors.Subscriber) error { return nil }
+
+// With the advice Connect, clients that the method refuses would get the history.
+func TestMisnamedGuardIsToldToBeOne(t *testing.T) {
+	var log lines
+	open(t, memory(t, 10), all(with(kind(new(misnamesItsGuard))), func(c *actors.Config) { c.Logger = log.logger() }))
+	if got := log.with("did you mean"); len(got) != 1 || !strings.Contains(got[0], "called=BeforeConnect") {
+		t.Errorf("the log has %q", got)
+	}
+}
+
 func TestParseKind(t *testing.T) {
 	for _, ok := range []string{"a", actors.DefaultKind, "A.b_c~d-e:1@x", strings.Repeat("k", actors.MaxKindLen)} {
 		if err := actors.ParseKind(ok); err != nil {

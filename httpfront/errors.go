@@ -95,7 +95,7 @@ var (
 	errNotFound      = refusal{status: 404, code: "not_found", message: "There is nothing at this path."}
 	errKind          = refusal{status: 404, code: "unknown_kind", message: "There is no such kind of room."}
 	errNoObject      = refusal{status: 404, code: "unknown_object_id", message: "No room has this object id."}
-	errNoFetch       = refusal{status: 404, code: "no_fetch", message: "Rooms of this kind answer no requests."}
+	errNoFetch       = refusal{status: 404, code: "no_fetch", message: "Rooms of this kind answer no requests. The parameter kind names a kind that has code for them."}
 	errAccept        = refusal{status: 406, code: "not_acceptable", message: "The answer is text/event-stream, which the Accept header excludes."}
 	errTimeout       = refusal{status: 408, code: "timeout", message: "The request did not arrive in time.", close: true}
 	errTargetSize    = refusal{status: 414, code: "target_too_long", message: fmt.Sprintf("The path and query are longer than %d bytes, the limit for requests to a room.", actors.MaxTarget)}

@@ -140,7 +140,7 @@ func TestCallErrors(t *testing.T) {
 		status int
 		want   string
 	}{
-		{actors.ErrNoFetch, 404, `{"success":false,"error":"no_fetch","message":"Rooms of this kind answer no requests."}`},
+		{actors.ErrNoFetch, 404, `{"success":false,"error":"no_fetch","message":"Rooms of this kind answer no requests. The parameter kind names a kind that has code for them."}`},
 		{actors.ErrBadCall, 400, `{"success":false,"error":"invalid_call","message":"The room does not accept this request."}`},
 		{actors.ErrOverloaded, 503, `{"success":false,"error":"overloaded","message":"The room is overloaded: too many messages wait for it.",` +
 			`"outcome":"not_accepted","retryable":false,"overloaded":true}`},
