@@ -4,13 +4,15 @@
 import { access, showAccess, useToken } from "./access.js";
 import { showCode } from "./code.js";
 import { bytesBefore, isDurable } from "./durable.js";
-import { refreshInside, refreshNodes, sendRequest } from "./inside.js";
+import { insideOf } from "./inside.js";
 import { addRow, clearRows, plural } from "./messages.js";
-import { $ } from "./page.js";
+import { $, fill, make } from "./page.js";
 import { publish } from "./publish.js";
 import { busiest, goTo, place, pollRooms, queryOf, readAddress, refreshRooms, refreshStreams, renderKinds } from "./rooms.js";
 import { ask, objectOf } from "./server.js";
 import { stream } from "./stream.js";
+
+const { refreshInside, refreshNodes, sendRequest } = insideOf({ access, place, isDurable, ask, make, fill });
 
 const pollEvery = 5_000; // ms between two requests for the list of rooms
 
