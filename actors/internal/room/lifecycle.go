@@ -286,6 +286,7 @@ func (r *room) leaveIfDone() {
 	// If the room stays at this node, or was deleted, its hubs stay attached.
 	stays := r.movedHere() || r.deleted && r.ended == nil
 	remnant := r.run != nil && r.isRemnant()
+	listened := r.count() > 0 // the room must not read its subscribers once it has handed them over
 	if stays {
 		r.sent, r.remnant = r.last.Seq, remnant
 		r.rooms.remove(r.awake, r.subscribers)
@@ -303,7 +304,7 @@ func (r *room) leaveIfDone() {
 	switch {
 	case !stays:
 		r.cfg.SendToHubs(r.hubs, r.key, hub.Lost{})
-	case r.ended != nil || r.turn < r.head.Turn || r.count() > 0 || r.head.Alarm.At != 0:
+	case r.ended != nil || r.turn < r.head.Turn || listened || r.head.Alarm.At != 0:
 		r.rooms.Wake(r.key) // there may be something to send, or streams to announce
 	}
 	// The actor handles the messages in its mailbox before it ends.
