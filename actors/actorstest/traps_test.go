@@ -31,6 +31,12 @@ func (c code) run(t *testing.T, f func(t *testing.T, r *actorstest.Room)) {
 		actors.Kind{Name: "code", New: func() any { own := c; return &own }})
 }
 
+// pass lets time pass, after which the test may read what the room's code has written.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 func forever(w *actors.Work) error { <-w.Done(); return nil }
 
 func TestAllWorkIsResumed(t *testing.T) {
@@ -45,7 +51,7 @@ func TestAllWorkIsResumed(t *testing.T) {
 			r.Post(fmt.Sprint("/", i), "")
 		}
 		r.Node.Crash()
-		time.Sleep(time.Hour)
+		pass(time.Hour)
 		in, err := r.Node.Inspect(t.Context(), r.Key, actors.InspectOptions{})
 		expect(t, "resumed, unfinished, error", fmt.Sprint(resumed, len(in.Work), err), "16 16 <nil>")
 	})
@@ -66,7 +72,7 @@ func TestWorkThatAlwaysFailsIsGivenUp(t *testing.T) {
 		}.run(t, func(t *testing.T, r *actorstest.Room) {
 			r.Post("/", "")
 			r.Move()
-			time.Sleep(time.Hour)
+			pass(time.Hour)
 			expect(t, "tries with "+name, tries, 1+actors.MaxAlarmRetries)
 			r.Post("/", "") // the name is free
 		})
@@ -89,7 +95,7 @@ func TestNameOfWorkIsFreeForTheAlarmOfItsLastStep(t *testing.T) {
 		},
 	}.run(t, func(t *testing.T, r *actorstest.Room) {
 		r.Post("/", "")
-		time.Sleep(time.Second) // less than the pause after a failure
+		pass(time.Second) // less than the pause after a failure
 		expect(t, "rounds", rounds, 10)
 	})
 }
@@ -114,7 +120,7 @@ func TestRepeatingAlarmKeepsItsTime(t *testing.T) {
 		},
 	}.run(t, func(t *testing.T, r *actorstest.Room) {
 		r.Post("/", "")
-		time.Sleep(3*time.Hour + time.Minute)
+		pass(3*time.Hour + time.Minute)
 		expect(t, "calls", fmt.Sprint(called), "[0s at 14s 2h0m0s at 2h0m0s]")
 	})
 }
@@ -152,7 +158,7 @@ func TestOneEventForEachListener(t *testing.T) {
 		for i := range listeners {
 			last = r.Connect(fmt.Sprint(i))
 		}
-		time.Sleep(time.Second)
+		pass(time.Second)
 		expect(t, "further events", r.Post("/", ""), fmt.Sprint(actors.MaxBroadcasts))
 		expect(t, "the last listener's event", last.Next(), `you "299"`)
 	})
@@ -169,7 +175,7 @@ func TestHoldBehindMiddlewareAndAskWithoutThen(t *testing.T) {
 		}
 		w = wrapped{w}
 		return errors.Join(ctx.Hold(w), actors.Ask[int, int](ctx.Room("code", "a"), "/hear", 1, nil), ctx.Go("later", func(work *actors.Work) error {
-			time.Sleep(time.Second)
+			pass(time.Second)
 			return work.Do(func(ctx *actors.Context) error { fmt.Fprint(w, "later"); return ctx.Answer(w) })
 		}))
 	}}.run(t, func(t *testing.T, r *actorstest.Room) {
@@ -195,7 +201,7 @@ func TestRareFailuresDoNotEndWork(t *testing.T) {
 		r.Post("/", "")
 		for range 10 {
 			r.Move()
-			time.Sleep(time.Hour)
+			pass(time.Hour)
 		}
 		expect(t, "calls of ResumeWork", tries, 20)
 	})
