@@ -60,7 +60,8 @@ func runRestore(ctx context.Context, args []string, p process) error {
 	}
 	streams := &durable.Restore{Draft: draft, Lacking: cover.Lacking}
 	if !*partial && len(sources) > 1 { // otherwise the operator wants all that is left
-		streams.Began, streams.Replicas, draft.OnChoice = cover.Began, cover.Copies, streams.Choice
+		streams.Began, streams.Replicas = cover.Began, cover.Copies
+		draft.OnChoice(streams.Choice)
 	}
 	for i, s := range sources[1:] {
 		dir := filepath.Join(draft.Folder(), strconv.Itoa(i+2))

@@ -33,13 +33,21 @@ const unfinishedName = "parlor-unfinished"
 // failure. No server can open its directory before Finish. Only one goroutine at a time may use a
 // Draft.
 type Draft struct {
-	// OnChoice, if set, is called by Merge for each room that both stores have, with the state that it keeps
-	// and the other one. It may change other rooms of the draft.
-	OnChoice func(room persistence.RoomKey, kept, dropped *persistence.State) error
+	*merging // a pointer, so that drafts can be compared
+	store    *Store
+	created  bool // by Restore, in an empty directory
+}
 
-	damaged map[persistence.RoomKey]bool // see Damaged
-	store   *Store
-	created bool // by Restore, in an empty directory
+// merging is what a draft keeps from one Merge to the next.
+type merging struct {
+	damaged  map[persistence.RoomKey]bool // see Damaged
+	onChoice func(room persistence.RoomKey, kept, dropped *persistence.State) error
+}
+
+// OnChoice lets Merge call f for each room that both stores have, with the state that it keeps and the
+// other one. f may change other rooms of the draft.
+func (d *Draft) OnChoice(f func(room persistence.RoomKey, kept, dropped *persistence.State) error) {
+	d.onChoice = f
 }
 
 // draftConfig is the data with which a draft begins.
@@ -86,7 +94,7 @@ func Restore(ctx context.Context, dir string, cfg Config, from *backup.Reader) (
 	if err != nil {
 		return nil, errors.Join(err, emptyDir(full.FS, dir))
 	}
-	d = &Draft{store: s, created: true, damaged: setOf(from.Damage().Rooms)}
+	d = &Draft{store: s, created: true, merging: &merging{damaged: setOf(from.Damage().Rooms)}}
 	if err = d.adoptCopies(ctx); err == nil && !from.Damage().IsZero() {
 		err = d.repair(ctx)
 	}
@@ -112,7 +120,7 @@ func Reopen(dir string, cfg Config) (d *Draft, err error) {
 	if err := makeDir(fsys, fsys.PathJoin(s.dir, unfinishedName)); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	return &Draft{store: s, damaged: setOf(nil)}, nil
+	return &Draft{store: s, merging: &merging{damaged: setOf(nil)}}, nil
 }
 
 // Folder returns a folder for temporary files. Finish removes it.

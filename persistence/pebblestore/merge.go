@@ -72,12 +72,12 @@ func (m *merger) room(room persistence.RoomKey) error {
 	order := replication.Compare(theirs, ours, m.from.Life().Epoch, here.Life().Epoch)
 	sound := !m.damaged[room] && !theirs.Damaged
 	better := order > 0 || order == 0 && sound && (m.draft.damaged[room] || ours.Damaged)
-	if m.draft.OnChoice != nil && ours.Turn > 0 {
+	if m.draft.onChoice != nil && ours.Turn > 0 {
 		kept, dropped := ours, theirs
 		if better {
 			kept, dropped = theirs, ours
 		}
-		err = m.draft.OnChoice(room, kept, dropped)
+		err = m.draft.onChoice(room, kept, dropped)
 	}
 	if !better && !sound && ours.Turn == 0 {
 		m.draft.damaged[room] = true
