@@ -153,6 +153,7 @@ type (
 	Balance struct{ Amount int }
 	Chat    struct{}
 	Model   struct{}
+	Order   struct{}
 )
 
 func (Model) Stream(context.Context, string) iter.Seq[string] { return nil }
