@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/parlor-sse/parlor/cluster/clustertest"
+	"github.com/parlor-sse/parlor/cluster/clustertest/axes"
 	"github.com/parlor-sse/parlor/httpfront"
 )
 
 // TestGiveUpRoute gives up a node of a real cluster, which only a POST with all rights may do.
 func TestGiveUpRoute(t *testing.T) {
+	axes.OnlyOver(t, axes.Plain) // before the nodes write to the log
 	t.Parallel()
 	nodes := clustertest.New(t, nil, "n1", "n2", "n3")
 	nodes.Start("n1", "n2", "n3")
