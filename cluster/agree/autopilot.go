@@ -140,7 +140,8 @@ func (g group) demoteDead() Step {
 }
 
 // vote gives votes to other servers and takes them away, until they are spread over the zones as
-// Votes wants it. To move a vote between living servers, it first adds one.
+// Votes wants it. To move a vote between living servers, it first adds one. A server that has failed
+// loses its vote first: its successor may have failed with it, and the two could be half of the voters.
 func (g group) vote(ready map[string]bool) Step {
 	var votes Votes
 	var voters, others []Server
@@ -159,7 +160,7 @@ func (g group) vote(ready map[string]bool) Step {
 		if !ready[s.Node] || !votes.Lacks(s.Node, g.seen.Alive[s.Node].Zone) {
 			continue
 		}
-		if all >= MaxVoters && all > len(voters) {
+		if all >= MaxVoters && all > len(voters) || slices.ContainsFunc(g.servers, g.failedVoter) {
 			return g.demoteDead()
 		}
 		return Step{AddVoter, s}
@@ -174,6 +175,12 @@ func (g group) vote(ready map[string]bool) Step {
 		return Step{DemoteServer, s}
 	}
 	return Step{}
+}
+
+// failedVoter reports whether the server has a vote, and is dead or about to count as dead.
+func (g group) failedVoter(s Server) bool {
+	away, absent := g.seen.Absent[s.Node]
+	return s.Voter && absent && !away.Troubled
 }
 
 // majorityWithout reports whether the voters that are alive remain a majority after a dead one has
