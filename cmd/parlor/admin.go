@@ -27,16 +27,22 @@ func newAdminFlags(name, synopsis, about string) *adminFlags {
 	return fs
 }
 
-// send sends a request, and waits for the answer however long it takes. The caller closes the body.
-func (fs *adminFlags) send(ctx context.Context, method, target string, p process) (io.ReadCloser, error) {
+// client returns a client of the admin address, with the token.
+func (fs *adminFlags) client(p process) (*client.Client, error) {
 	c, err := newClient(fs.admin)
 	if err != nil {
 		return nil, cli.Usagef("--admin: %v", err)
 	}
-	c.HTTP.Transport.(transport).ResponseHeaderTimeout = 0
-	if err := useTokenFile(c, fs.tokenFile, p); err != nil {
+	return c, useTokenFile(c, fs.tokenFile, p)
+}
+
+// send sends a request, and waits for the answer however long it takes. The caller closes the body.
+func (fs *adminFlags) send(ctx context.Context, method, target string, p process) (io.ReadCloser, error) {
+	c, err := fs.client(p)
+	if err != nil {
 		return nil, err
 	}
+	c.HTTP.Transport.(transport).ResponseHeaderTimeout = 0
 	req, err := http.NewRequestWithContext(ctx, method, target, nil)
 	if err != nil {
 		return nil, err

@@ -12,8 +12,6 @@ import (
 
 	"github.com/parlor-sse/parlor/actors/client"
 	"github.com/parlor-sse/parlor/cluster"
-	"github.com/parlor-sse/parlor/cmd/serve"
-	"github.com/parlor-sse/parlor/cmd/serve/cli"
 )
 
 const giveUpAbout = `Declares that absent nodes will not return with their disks. Rooms that wait
@@ -24,21 +22,15 @@ Without --yes the command changes nothing, and says what would be lost. If the
 nodes still have their disks, start them instead: then nothing is lost.`
 
 func runGiveUp(ctx context.Context, args []string, p process) error {
-	fs := cli.NewFlagSet("parlor members give-up", "[FLAGS] NODE...", giveUpAbout)
+	fs := newAdminFlags("parlor members give-up", "[FLAGS] NODE...", giveUpAbout)
 	fs.Examples = "parlor members give-up n4 n5\nparlor members give-up --admin http://10.0.0.7:8081 --yes n4 n5"
-	admin := fs.String("admin", defaultAdmin, "`URL`: admin address of any running node")
-	tokenFile := fs.String("token-file", "", "`FILE`: file with a token for backups, if the server needs tokens (default: "+
-		serve.TokenVariable+" if that is set, else none)")
 	yes := fs.Bool("yes", false, "give the nodes up, instead of only saying what would be lost")
 	nodes, err := fs.Parse(args, 1, 256, p.stdout)
 	if err != nil {
 		return err
 	}
-	c, err := newClient(*admin)
+	c, err := fs.client(p)
 	if err != nil {
-		return cli.Usagef("--admin: %v", err)
-	}
-	if err := useTokenFile(c, *tokenFile, p); err != nil {
 		return err
 	}
 	loss, err := askGiveUp(ctx, c, http.MethodGet, nodes)
