@@ -34,20 +34,23 @@ func (r *room) deliverAnswer(c *call, reply *rpc.Reply, callErr error) {
 		time.AfterFunc(wait, func() { r.do(func() { r.deliverAnswer(c, reply, callErr) }) })
 		return
 	}
+	failedAgain := func(err error) persistence.Item {
+		next := f.again(limits)
+		next.log(log, limits, "CallAnswered", err)
+		return next.item(key)
+	}
 	r.begin(&task{
 		name: "answer",
 		onCrash: func() *persistence.Change {
-			f.again(limits).log(log, limits, "CallAnswered", rpc.ErrFailed)
-			return &persistence.Change{Puts: []persistence.Item{f.again(limits).item(key)}}
+			return &persistence.Change{Puts: []persistence.Item{failedAgain(rpc.ErrFailed)}}
 		},
 		call: func(t *Turn) error {
 			t.hops, t.durable = int(c.request.Hops)-1, true
 			if f.exhausted(limits) || t.value.Answered == nil {
 				log.Error("the room's code has not taken the answer to a lasting call, which is dropped; mend its CallAnswered", "tries", f.count)
 			} else if err := t.call(func() error { return t.value.Answered(t, c.request, reply, callErr) }); err != nil {
-				f.again(limits).log(log, limits, "CallAnswered", err)
 				t.discard()
-				t.put(key, f.again(limits).item(key).Value)
+				t.put(key, failedAgain(err).Value)
 				taken = false
 				return nil
 			}
