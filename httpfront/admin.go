@@ -21,7 +21,8 @@ import (
 
 // Admin answers operators: health, readiness, metrics, profiles, and the state of any room,
 // whatever its kind. Its address must be reachable for operators only, because it asks nobody for a
-// token, except for a backup, the sizes of all rooms, a purge, and giving nodes up.
+// token, except for a backup, the sizes of all rooms, inspecting or deleting a room, a purge, and giving
+// nodes up.
 type Admin struct {
 	server *Server
 	mux    *http.ServeMux
